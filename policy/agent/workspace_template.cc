@@ -64,7 +64,9 @@ Result<Workspace> RenderWorkspace(PromptRenderer& renderer, const Task& task,
                        {"context_tokens", settings.context_tokens},
                        {"queries", settings.queries},
                        {"baseline_times", settings.baseline_times},
-                       {"times_holdout", settings.times_holdout}};
+                       {"times_holdout", settings.times_holdout},
+                       {"opponent", settings.opponent},
+                       {"opponent_note", settings.opponent_note}};
   const std::string data = JsonLine(json);
 
   Workspace workspace{.files = {{main_file, settings.start}, {"CLAUDE.md", "@AGENTS.md\n"}}};

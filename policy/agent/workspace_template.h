@@ -1,6 +1,7 @@
 // Renders what an agent finds in a new workspace. The templates get the data of a model's prompt
 // (policy/llm/core/prompt_data.h), and `workspace` with `file`, `problem`, `evaluations`,
-// `time_limit_s`, `context_tokens`, `queries`, `baseline_times` and `times_holdout`.
+// `time_limit_s`, `context_tokens`, `queries`, `baseline_times`, `times_holdout`, `opponent` and
+// `opponent_note`.
 #pragma once
 
 #include <cstdint>
@@ -28,6 +29,8 @@ struct WorkspaceSettings {
   std::string baseline_times = {};        // This is the answer to that query, if it is known.
   bool times_holdout = false;             // `measure` also verifies and times the holdout cases.
   StartingKernels shown = {};
+  std::string opponent = {};  // This names the code to beat, or is empty if that is PyTorch.
+  std::string opponent_note = {};
 };
 
 struct Workspace {

@@ -87,6 +87,7 @@ def test_the_command_writes_a_module_that_matches_the_original(tmp_path):
     assert report["correct"] and report["speedup_eager"] > 0 and report["speedup_compile"] is None
     assert (tmp_path / report["kernels"][0]["file"]).read_text().startswith("/* warpsmith")
     assert not list((tmp_path / "tmp").glob("warpsmith*"))
+    assert report["tasks"]["optimize/Model"] == {"runs": "kernel", "kernel": 0, "note": ""}
     # Without PYTHONPATH, the module finds the package that wrote it.
     environment = {"PATH": os.environ["PATH"]}
     subprocess.run([sys.executable, "-c", USE], cwd=tmp_path, env=environment, check=True)

@@ -1,6 +1,6 @@
 """The back end only describes its graphs, and survives every failure of the search process.
 
-tests/full/test_backend_search.py runs real searches.
+tests/full/test_backend_search.py runs further real searches.
 """
 
 import copy
@@ -86,6 +86,29 @@ def test_the_result_of_a_users_operator_becomes_an_input():
     arguments = [x, graph.arguments["doubled"].drawn()]
     regions = capture_graphs([graph], arguments).regions
     assert sorted(one.region.operations for one in regions) == [["sin", "add"], ["tanh", "mul"]]
+
+
+@pytest.mark.filterwarnings("error:.*Warpsmith")
+def test_a_search_leaves_the_callers_tensors_untouched(tmp_path):
+    def step(x, weight, total):
+        total.add_(x)
+        return total.sin() * weight
+
+    def state_after(function):
+        torch.manual_seed(0)
+        x, weight, total = torch.randn(4, 8), nn.Parameter(torch.randn(4, 8)), torch.randn(4, 8)
+        weight.grad = torch.ones_like(weight)
+        with torch.no_grad():
+            result = function(x, weight, total)
+        return result, (x, weight, weight.grad, total, x._version, weight._version, torch.rand(4))
+
+    options = {"store": tmp_path, "evaluations": 1, "keep_slower": True, "compile": False}
+    before = kernel_calls()
+    result, state = state_after(torch.compile(step, backend="warpsmith", options=options))
+    assert kernel_calls() > before
+    expected_result, expected_state = state_after(step)
+    assert_close(result, expected_result)
+    assert_close(state, expected_state, atol=0, rtol=0)
 
 
 def train_in_two_graphs(store):

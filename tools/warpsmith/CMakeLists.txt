@@ -45,7 +45,7 @@ warpsmith_program(warpsmith-commands
        tasks/synthesize.cc tasks/task_flags.cc
        training/best.cc training/jobs.cc training/language_models.cc training/report.cc training/run.cc
        training/distill.cc training/engine_module.cc training/run_flags.cc training/samples.cc
-       workspace/attempt.cc workspace/sandbox_settings.cc workspace/workspace.cc workspace/workspace_copy.cc workspace/workspace_record.cc
+       workspace/attempt.cc workspace/opponent.cc workspace/sandbox_settings.cc workspace/workspace.cc workspace/workspace_copy.cc workspace/workspace_record.cc
   DEPS agent_core agent_workspace checkpoints coordinator_store engine_process eval_command graph_tracer lowering model_list objects packs policy_grammar policy_search puller score_command synthesis workspace_flags)
 # The linker keeps the first copy of an inline function. With this folder's unoptimized copies of the standard and
 # JSON libraries, `batch` would run at half its speed.

@@ -44,6 +44,25 @@ TEST(AttemptLog, TheAnswerIsTheFastestCorrectKernelAndNeverAMaskedOne) {
             "5, 9.");
 }
 
+TEST(AttemptLog, AKernelBeatsTheOpponentOnlyInMostOfItsTimings) {
+  AttemptLog log("the rival");
+  const auto add = [&](const char* kernel, double over_eager, OpponentTiming timing) {
+    log.Add(Evaluated(kernel, true, over_eager), timing);
+    return log.Standing();
+  };
+  using ::testing::EndsWith;
+  EXPECT_THAT(add("a", 5, {}),
+              EndsWith("5.00 over PyTorch. It has not been compared with the rival."));
+  EXPECT_THAT(add("a", 5, {0.5, Comparison::kSlower}),
+              EndsWith("2, with a speed-up of 0.50 over the rival. It is slower."));
+  EXPECT_THAT(
+      add("b", 4, {1.1, Comparison::kTie}),
+      EndsWith("3, with a speed-up of 1.10 over the rival. That is a tie within the noise."));
+  EXPECT_THAT(add("b", 4, {1.3, Comparison::kFaster}), EndsWith("a tie within the noise."));
+  EXPECT_THAT(add("b", 4, {1.2, Comparison::kFaster}),
+              EndsWith("1.20 over the rival, the mean of attempts 3, 4, 5. It beats the rival."));
+}
+
 TEST(AttemptLog, NoKernelWinsByItsChoiceOfSizes) {
   AttemptLog log;
   const auto add_resized = [&](const char* kernel, const char* sizes, double speedup) {

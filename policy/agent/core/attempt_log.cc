@@ -39,11 +39,20 @@ double MeanOfTimed(const std::vector<const AttemptLog::Kernel*>& attempts,
   return timed > 0 ? sum / timed : 0;
 }
 
-// Both speed-ups rank kernels alike, but the agent sees the second where there is one.
+Comparison MajorityComparison(const std::vector<const AttemptLog::Kernel*>& attempts) {
+  const auto timed = std::ranges::count_if(
+      attempts, [](const AttemptLog::Kernel* attempt) { return attempt->over_opponent > 0; });
+  for (const Comparison comparison : {Comparison::kFaster, Comparison::kSlower})
+    if (2 * std::ranges::count(attempts, comparison, &AttemptLog::Kernel::comparison) > timed)
+      return comparison;
+  return Comparison::kTie;
+}
+
+// All speed-ups rank kernels alike, but the agent sees the last one that a kernel has.
 bool IsBetter(const AttemptLog::Kernel& one, const AttemptLog::Kernel& other) {
-  const auto speedup = one.over_faster > 0 && other.over_faster > 0
-                           ? &AttemptLog::Kernel::over_faster
-                           : &AttemptLog::Kernel::speedup;
+  auto speedup = &AttemptLog::Kernel::speedup;
+  for (const auto shown : {&AttemptLog::Kernel::over_faster, &AttemptLog::Kernel::over_opponent})
+    if (one.*shown > 0 && other.*shown > 0) speedup = shown;
   return std::tuple(one.*speedup, one.resized_speedup, one.attempt) >
          std::tuple(other.*speedup, other.resized_speedup, other.attempt);
 }
@@ -59,7 +68,7 @@ ToolRequest EvaluationRequest(const std::string& command, const std::string& can
   return {command, JsonLine(arguments)};
 }
 
-void AttemptLog::Add(const ToolCall& evaluation) {
+void AttemptLog::Add(const ToolCall& evaluation, const OpponentTiming& timing) {
   const Json arguments = ParseServerJson(evaluation.arguments);
   const std::string label = TextIn(arguments, "label");
   calls_.push_back(evaluation);
@@ -68,7 +77,8 @@ void AttemptLog::Add(const ToolCall& evaluation) {
   const auto wanted = ReadCall({evaluation.name, evaluation.arguments});
   kernels_.push_back({size(), wanted ? wanted->candidate : "", TextIn(arguments, "file"),
                       evaluation.speedup, evaluation.over_faster, evaluation.resized_to,
-                      evaluation.resized_speedup, evaluation.language});
+                      evaluation.resized_speedup, evaluation.language, timing.speedup,
+                      timing.comparison});
   if (Refutes(evaluation)) refuted_.insert(kernels_.back().source);
   ChooseBest();
 }
@@ -91,6 +101,8 @@ void AttemptLog::ChooseBest() {
     mean.speedup = MeanOfTimed(attempts, &Kernel::speedup);
     mean.over_faster = MeanOfTimed(attempts, &Kernel::over_faster);
     mean.resized_speedup = MeanOfTimed(attempts, &Kernel::resized_speedup);
+    mean.over_opponent = MeanOfTimed(attempts, &Kernel::over_opponent);
+    mean.comparison = MajorityComparison(attempts);
     if (!best_ || IsBetter(mean, *best_)) best_ = std::move(mean);
   }
 }
@@ -119,13 +131,27 @@ std::string AttemptLog::Standing() const {
   if (best_->speedup == 0)
     return fmt::format("The best kernel is that of attempt {}, which was not timed.",
                        best_->attempt);
+  const bool is_compared = best_->over_opponent > 0;
   std::vector<size_t> timed;
   for (const Kernel& kernel : kernels_)
-    if (kernel.source == best_->source && kernel.speedup > 0) timed.push_back(kernel.attempt);
+    if (kernel.source == best_->source && (is_compared ? kernel.over_opponent : kernel.speedup) > 0)
+      timed.push_back(kernel.attempt);
+  const double over_pytorch = best_->over_faster > 0 ? best_->over_faster : best_->speedup;
+  std::string over, verdict;
+  if (is_compared) {
+    over = " over " + opponent_;
+    verdict = best_->comparison == Comparison::kFaster   ? " It beats " + opponent_ + "."
+              : best_->comparison == Comparison::kSlower ? " It is slower."
+                                                         : " That is a tie within the noise.";
+  } else if (!opponent_.empty()) {
+    over = " over PyTorch";
+    verdict = " It has not been compared with " + opponent_ + ".";
+  }
   return fmt::format(
-      "The best kernel is that of attempt {}, with a speed-up of {:.2f}{}.", best_->attempt,
-      best_->over_faster > 0 ? best_->over_faster : best_->speedup,
-      timed.size() > 1 ? fmt::format(", the mean of attempts {}", fmt::join(timed, ", ")) : "");
+      "The best kernel is that of attempt {}, with a speed-up of {:.2f}{}{}.{}", best_->attempt,
+      is_compared ? best_->over_opponent : over_pytorch, over,
+      timed.size() > 1 ? fmt::format(", the mean of attempts {}", fmt::join(timed, ", ")) : "",
+      verdict);
 }
 
 }  // namespace warpsmith

@@ -6,6 +6,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "schema/trajectory.h"
@@ -25,6 +26,12 @@ struct AttemptOptions {
                                             const std::string& candidate,
                                             const AttemptOptions& options = {});
 
+// How an attempt's kernel compares with the code that the workspace has to beat.
+struct OpponentTiming {
+  double speedup = 0;  // It is 0 unless both were timed.
+  Comparison comparison = Comparison::kTie;
+};
+
 class AttemptLog {
  public:
   // This many attempts on which the evaluator failed do not count against the budget.
@@ -40,9 +47,17 @@ class AttemptLog {
     std::string resized_to = {};
     double resized_speedup = 0;
     std::string language = {};
+    // These are as in OpponentTiming. The best kernel has the comparison that more than half of its
+    // timings share, or else a tie.
+    double over_opponent = 0;
+    Comparison comparison = Comparison::kTie;
   };
 
-  void Add(const ToolCall& evaluation);
+  AttemptLog() = default;
+  // `opponent` names the code that the workspace has to beat, or is empty if that is PyTorch.
+  explicit AttemptLog(std::string opponent) : opponent_(std::move(opponent)) {}
+
+  void Add(const ToolCall& evaluation, const OpponentTiming& timing = {});
 
   [[nodiscard]] size_t size() const { return calls_.size(); }
   // Returns the number of attempts that count against the budget.
@@ -68,6 +83,7 @@ class AttemptLog {
  private:
   void ChooseBest();
 
+  std::string opponent_;
   std::vector<ToolCall> calls_;
   std::vector<Kernel> kernels_;  // Each call has one.
   std::set<std::string> refuted_;

@@ -49,6 +49,47 @@ def test_the_commands_keep_a_record_that_no_edit_changes(tmp_path):
     assert len((work / "attempts.log").read_text().splitlines()) == 4
 
 
+def write_optimized(folder, kernel):
+    """Writes what `workspace` reads of a folder of `optimize`. Its module may run a kernel."""
+    task = {"runs": "kernel" if kernel else "eager", "kernel": 0, "note": ""}
+    report = {"tasks": {"s/double": task}, "kernels": [{"source": kernel}]}
+    (folder / "report.json").write_text(json.dumps(report))
+    (folder / "dropin.json").write_text("{}")
+
+
+def compared(work, kernel):
+    """Returns the opponent and the verdict in a first line. Busy cores can void a timing."""
+    headline = r"correct: \S+ the speed of (.*) \(95 % interval .*\), which (.*)"
+    for _ in range(5):
+        output = run(work, "measure", kernel=kernel)[1]
+        if found := re.match(headline, output):
+            return found.groups()
+    pytest.fail(output)
+
+
+def test_a_regions_workspace_scores_against_what_the_module_runs(tmp_path):
+    write_optimized(tmp_path, SLOW)
+    work = make_workspace(tmp_path, "--device=host")
+    instructions = (work / "AGENTS.md").read_text()
+    assert "speed-ups over the module's kernel" in instructions
+    assert re.search(r"n=16384: the module's kernel [\d.]+ us", instructions)
+
+    write_optimized(tmp_path, WRONG)
+    definition = work / ".warpsmith/definition.json"
+    definition.write_text(definition.read_text().replace("k < 100", "k < 1"))
+    assert compared(work, SLOW) == ("the module's kernel", "is a tie")
+    assert compared(work, FAST) == ("the module's kernel", "beats it")
+    assert "It beats the module's kernel." in command(tmp_path, "attempt", "best", work).stderr
+
+    words = ["workspace", "suite.yaml", "double", "--device=host"]
+    assert "cannot be the opponent" in command(tmp_path, *words, "new", status=2).stderr
+    write_optimized(tmp_path, None)
+    command(tmp_path, *words, "eager")
+    assert compared(tmp_path / "eager", SLOW) == ("the module's eager code", "is slower")
+    (tmp_path / "report.json").write_text("{}")  # Earlier releases list no tasks.
+    assert "It scores against PyTorch" in command(tmp_path, *words, "earlier").stdout
+
+
 def test_a_refuted_kernel_stops_being_the_best(tmp_path):
     suite = yaml.safe_load(SUITE)
     suite["tasks"][0]["cases"] = {

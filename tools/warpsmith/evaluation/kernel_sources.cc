@@ -157,7 +157,7 @@ Result<JudgedCandidate> KernelOfScore(const std::filesystem::path& folder, const
 
 Result<JudgedCandidate> KernelOfWorkspace(const std::filesystem::path& folder, uint32_t attempt) {
   ASSIGN_OR_RETURN(const WorkspaceRecord record, LoadWorkspaceRecord(folder));
-  ASSIGN_OR_RETURN(const AttemptLog attempts, LoadAttempts(folder));
+  ASSIGN_OR_RETURN(const AttemptLog attempts, LoadAttempts(folder, record));
   if (attempt == 0) {
     const auto& best = attempts.best();
     if (!best) return Fail(ErrorCode::kNotFound, "the workspace has no correct kernel");

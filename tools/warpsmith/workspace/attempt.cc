@@ -52,7 +52,7 @@ class RecordedAttempts : public AttemptService {
       : folder_(std::move(folder)), record_(std::move(record)) {}
 
   Result<WorkspaceState> State() override {
-    ASSIGN_OR_RETURN(AttemptLog attempts, LoadAttempts(folder_));
+    ASSIGN_OR_RETURN(AttemptLog attempts, LoadAttempts(folder_, record_));
     const DeviceKind device = ParseWord<DeviceKind>(record_.device).value_or(DeviceKind::kHost);
     return WorkspaceState{
         RulesOfWorkspace(record_.task, device, record_.main_file, record_.evaluations),
@@ -67,11 +67,33 @@ class RecordedAttempts : public AttemptService {
       ASSIGN_OR_RETURN(calls.emplace_back(), WithImports(call));
       ASSIGN_OR_RETURN(wanted.emplace_back(), ReadCall(calls.back()));
     }
-    return JudgeInWorkspace(record_, wanted, [&](size_t i, const Evaluation& evaluation) -> Status {
-      const ToolCall call = AnswerOfCall(calls[i], wanted[i], evaluation);
-      if (wanted[i].query == TaskQuery::kNone) RETURN_IF_ERROR(SaveAttempt(folder_, call));
-      return show({call, EvaluationStatus(evaluation.outcome)});
-    });
+    const std::optional<Opponent>& opponent = record_.opponent;
+    const bool has_kernel = opponent && opponent->is_kernel();
+    Evaluation of_opponent;
+    if (has_kernel && wanted.front().query == TaskQuery::kBaseline) {
+      ASSIGN_OR_RETURN(of_opponent, EvaluateInWorkspace(record_, {.candidate = opponent->source}));
+    }
+    // The opponent runs in the same job, so that both meet the same conditions. It is no attempt.
+    const size_t first = has_kernel && wanted.front().depth != Depth::kVerify ? 1 : 0;
+    std::vector<WantedEvaluation> job = wanted;
+    if (first > 0) job.insert(job.begin(), wanted.front())->candidate = opponent->source;
+    return JudgeInWorkspace(
+        record_, job, [&](size_t index, const Evaluation& evaluation) -> Status {
+          if (index < first) {
+            of_opponent = evaluation;
+            return {};
+          }
+          const size_t i = index - first;
+          ToolCall call = AnswerOfCall(calls[i], wanted[i], evaluation);
+          OpponentTiming timing;
+          if (opponent && call.speedup > 0)
+            timing = CompareWithOpponent(*opponent, of_opponent, evaluation, call);
+          if (has_kernel && wanted[i].query == TaskQuery::kBaseline)
+            call.result += OpponentTimeLines(of_opponent);
+          if (wanted[i].query == TaskQuery::kNone)
+            RETURN_IF_ERROR(SaveAttempt(folder_, call, timing));
+          return show({call, EvaluationStatus(evaluation.outcome)});
+        });
   }
 
  private:

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <utility>
 
@@ -131,7 +132,34 @@ Result<std::string> TimesToBeat(const WorkspaceRecord& record) {
   const auto* trouble = std::get_if<Infrastructure>(&timed.outcome);
   if (trouble != nullptr && trouble->kind == InfrastructureKind::kBadTask)
     return Fail(ErrorCode::kInvalidInput, trouble->detail);
-  return IsCorrect(timed.outcome) ? timed.log : "";
+  const std::string times = IsCorrect(timed.outcome) ? timed.log : "";
+  if (!record.opponent || !record.opponent->is_kernel()) return times;
+  ASSIGN_OR_RETURN(const Evaluation own,
+                   EvaluateInWorkspace(record, {.candidate = record.opponent->source}));
+  if (!IsCorrect(own.outcome) && !IsInfrastructure(own.outcome))
+    return Fail(ErrorCode::kInvalidInput,
+                fmt::format("the module's kernel cannot be the opponent, because it fails this "
+                            "task on this device: {}\nMake the workspace from that kernel's own "
+                            "record, on the device of the optimization",
+                            Describe(own.outcome)));
+  return times + OpponentTimeLines(own);
+}
+
+// Makes what the module runs the opponent, if `given` is a folder of `optimize` or a file in one.
+// Returns a line about that, or "".
+std::string ChooseOpponent(const std::filesystem::path& given, WorkspaceRecord& record) {
+  std::error_code error;
+  const auto folder = std::filesystem::is_directory(given, error) ? given : given.parent_path();
+  if (!std::filesystem::exists(folder / "dropin.json", error)) return "";
+  record.opponent = OpponentInReport(folder, record.task.id);
+  if (!record.opponent)
+    return "It scores against PyTorch, because report.json does not say what the module runs for "
+           "this task. Repeat `optimize` to score against the module.\n";
+  const Opponent& opponent = *record.opponent;
+  if (opponent.runs == kCompileBaseline && std::ranges::count(record.against, opponent.runs) == 0)
+    record.against.push_back(opponent.runs);
+  return fmt::format("It scores against {}.{}{}\n", OpponentTitle(opponent),
+                     opponent.note.empty() ? "" : " ", opponent.note);
 }
 
 // Adds the modules whose names the workspace does not need, and returns a line that lists them.
@@ -167,6 +195,9 @@ Result<int> RunWorkspace(const WorkspaceOptions& options) {
   WorkspaceRecord record{problem.task,          MainFileOf(settings.form),
                          ToString(device.kind), options.eval.coordinator,
                          options.eval.against,  options.evaluations};
+  const std::string scoring = ChooseOpponent(options.eval.suite, record);
+  settings.opponent = OpponentTitle(record.opponent);
+  if (record.opponent) settings.opponent_note = record.opponent->note;
   ASSIGN_OR_RETURN(settings.baseline_times, TimesToBeat(record));
   ASSIGN_OR_RETURN(settings.program, OwnProgram("warpsmith"));
   PromptRenderer renderer("");
@@ -187,7 +218,8 @@ Result<int> RunWorkspace(const WorkspaceOptions& options) {
       "wrote the workspace {0} for task {1}\n{4}Start an agent there with this prompt:\n\n{2}\n\n"
       "Afterwards, `warpsmith attempt best {0}` prints its best kernel.\nThe digest of its task "
       "and settings is {3}.\n",
-      folder.string(), problem.task.id.value(), workspace.prompt, record.digest, modules)));
+      folder.string(), problem.task.id.value(), workspace.prompt, record.digest,
+      scoring + modules)));
   return 0;
 }
 

@@ -47,6 +47,9 @@ Json DefinitionJson(const WorkspaceRecord& record) {
     json[name] = ToJson(member);
     return true;
   });
+  if (const auto& opponent = record.opponent)
+    json["opponent"] = {
+        {"runs", opponent->runs}, {"source", opponent->source}, {"note", opponent->note}};
   return json;
 }
 
@@ -62,6 +65,9 @@ Result<WorkspaceRecord> ParseWorkspaceRecord(const std::string& text, const fs::
   WorkspaceRecord record{.evaluations = CountIn(json, "evaluations"),
                          .digest = TextIn(json, "digest"),
                          .imported = json.contains("imported") && json["imported"] == true};
+  if (const Json* opponent = Member(json, "opponent", Json::value_t::object))
+    record.opponent =
+        Opponent{TextIn(*opponent, "runs"), TextIn(*opponent, "source"), TextIn(*opponent, "note")};
   const auto read = [&](const char* name, auto& member) {
     return json.contains(name) && FromJson(json[name], member).has_value();
   };
@@ -196,26 +202,37 @@ Result<UniqueFd> LockWorkspaceRecord(const fs::path& workspace) {
   return lock;
 }
 
-Status SaveAttempt(const fs::path& workspace, const ToolCall& attempt) {
+Status SaveAttempt(const fs::path& workspace, const ToolCall& attempt,
+                   const OpponentTiming& timing) {
   ASSIGN_OR_RETURN(const fs::path folder, RecordFolderOf(workspace));
+  Json json = ToJson(attempt);
+  if (timing.speedup > 0) {
+    json["over_opponent"] = timing.speedup;
+    json["comparison"] = ToString(timing.comparison);
+  }
   return WriteFileAtomically(folder / "attempts" / (TimestampName() + ".json"),
-                             JsonLine(ToJson(attempt)) + "\n");
+                             JsonLine(json) + "\n");
 }
 
-Result<AttemptLog> LoadAttempts(const fs::path& workspace) {
+Result<AttemptLog> LoadAttempts(const fs::path& workspace, const WorkspaceRecord& record) {
   ASSIGN_OR_RETURN(const fs::path folder, RecordFolderOf(workspace));
   std::set<fs::path> files;
   std::error_code error;
   for (fs::directory_iterator at(folder / "attempts", error), end; !error && at != end;
        at.increment(error))
     if (at->path().extension() == ".json") files.insert(at->path());
-  AttemptLog attempts;
+  AttemptLog attempts(OpponentTitle(record.opponent));
   for (const fs::path& file : files) {
     ASSIGN_OR_RETURN(const std::string text, ReadFile(file));
+    const Json json = ParseServerJson(text);
     ToolCall attempt;
-    if (!FromJson(ParseServerJson(text), attempt) || attempt.name.empty())
+    if (!FromJson(json, attempt) || attempt.name.empty())
       return Fail(ErrorCode::kCorrupt, file.string() + " is damaged; delete it to go on");
-    attempts.Add(attempt);
+    OpponentTiming timing;
+    if (const Json* speedup = Member(json, "over_opponent", Json::value_t::number_float))
+      timing = {speedup->get<double>(),
+                ParseWord<Comparison>(TextIn(json, "comparison")).value_or(Comparison::kTie)};
+    attempts.Add(attempt, timing);
   }
   return attempts;
 }

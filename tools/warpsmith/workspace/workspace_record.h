@@ -2,7 +2,7 @@
 // XDG_STATE_HOME/warpsmith/workspaces, under a hash of its path:
 //
 //   workspace.json    the task and where it is evaluated
-//   attempts/*.json   one tool call each
+//   attempts/*.json   one tool call each, with its timing against the opponent
 //   lock              held by a command that spends a budget, or that creates the record of a copy
 //   cache/            replaces the user's cache where an agent's sandbox makes that read-only
 //
@@ -12,6 +12,7 @@
 #pragma once
 
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,7 @@
 #include "policy/agent/core/attempt_log.h"
 #include "policy/agent/workspace_folder.h"
 #include "schema/task.h"
+#include "tools/warpsmith/workspace/opponent.h"
 
 namespace warpsmith {
 
@@ -32,6 +34,7 @@ struct WorkspaceRecord {
   int64_t evaluations = 0;  // The value 0 sets no limit. Release 0.5 has none.
   std::string digest = {};  // It identifies the definition. Releases up to 0.6 have none.
   bool imported = false;    // The definition came from the workspace's own files.
+  std::optional<Opponent> opponent = std::nullopt;
 };
 
 [[nodiscard]] Result<std::filesystem::path> RecordFolderOf(const std::filesystem::path& workspace);
@@ -58,7 +61,9 @@ struct WorkspaceRecord {
 // Waits until no other process holds the record's lock. Closing the descriptor releases it.
 [[nodiscard]] Result<UniqueFd> LockWorkspaceRecord(const std::filesystem::path& workspace);
 
-[[nodiscard]] Status SaveAttempt(const std::filesystem::path& workspace, const ToolCall& attempt);
-[[nodiscard]] Result<AttemptLog> LoadAttempts(const std::filesystem::path& workspace);
+[[nodiscard]] Status SaveAttempt(const std::filesystem::path& workspace, const ToolCall& attempt,
+                                 const OpponentTiming& timing);
+[[nodiscard]] Result<AttemptLog> LoadAttempts(const std::filesystem::path& workspace,
+                                              const WorkspaceRecord& record);
 
 }  // namespace warpsmith

@@ -88,21 +88,47 @@ def _module_text(name: str, source: SourceFile | None) -> str:
     return text
 
 
+def _overlap_note(target: Target, targets: Sequence[Target], speedup: float | None) -> str:
+    """Returns a note if the module runs a kernel for a part of a region, or for its whole graph."""
+    replaced = [one.captured for one in targets if one.replaced]
+    if any(target.captured.region in one.parts for one in replaced):
+        where = "a kernel for a whole graph that contains this region"
+    elif not target.replaced and any(one.region in target.captured.parts for one in replaced):
+        where = "kernels for parts of this region"
+    else:
+        return ""
+    gain = f" Its kernels give whole calls a speed-up of {speedup:.2f}." if speedup else ""
+    return f"The module runs {where}, so a win here may not make it faster.{gain}"
+
+
+def _what_runs(
+    target: Target, targets: Sequence[Target], report: Mapping[str, Any], baseline: str
+) -> dict[str, Any]:
+    """Describes the module's code for a region, against which `warpsmith workspace` scores."""
+    owners = [owner for owner, _ in ranked_kernels(targets)]
+    return {
+        "runs": "kernel" if target.replaced else baseline,
+        "kernel": owners.index(target) if target.replaced else None,
+        "note": _overlap_note(target, targets, report[f"speedup_{baseline}"]),
+    }
+
+
 def _kernel_files(
-    directory: pathlib.Path, report: dict[str, Any], targets: Sequence[Target]
+    directory: pathlib.Path, report: dict[str, Any], targets: Sequence[Target], baseline: str
 ) -> dict[str, str]:
-    """Returns the kernels, their records and their suite, and adds their paths to `report`.
+    """Returns the kernels, their records and their suite, and adds the paths and tasks to `report`.
 
     The task of `kernel_2.cu` is NAME_2. A region without a kernel has a task too, so that one can
-    be written by hand.
+    be written by hand. The module runs the `baseline` where it has no kernel.
     """
     files: dict[str, str] = {}
     entries: list[str] = []
+    owners: dict[str, Target] = {}
 
     def suffix() -> str:
         return f"_{len(entries) + 1}" if entries else ""
 
-    for (_, kernel), described in zip(ranked_kernels(targets), report["kernels"], strict=True):
+    for (target, kernel), described in zip(ranked_kernels(targets), report["kernels"], strict=True):
         stem, task = f"kernel{suffix()}", report["name"] + suffix()
         record = copy.deepcopy(dict(kernel.entry.record))
         record["task"] = record["judged"]["task"]["id"] = f"{SUITE}/{task}"
@@ -110,9 +136,16 @@ def _kernel_files(
         files |= {name: record["judged"]["candidate"], f"{stem}.json": json.dumps(record)}
         described["file"] = str(directory / name)
         entries.append(kernel.task.entry(task))
+        owners[task] = target
     for target in targets:
         if target.task and not target.kernels:
-            entries.append(target.task.entry(report["name"] + suffix()))
+            task = report["name"] + suffix()
+            entries.append(target.task.entry(task))
+            owners[task] = target
+    report["tasks"] = {
+        f"{SUITE}/{task}": _what_runs(target, targets, report, baseline)
+        for task, target in owners.items()
+    }
     return files | ({"suite.yaml": suite_of(entries)} if entries else {})
 
 
@@ -125,7 +158,9 @@ def write(
 ) -> None:
     """Replaces the files of an earlier optimization, and adds their paths to `report`."""
     report["out"] = str(directory)
-    files = {_DESCRIPTION: json.dumps(description)} | _kernel_files(directory, report, targets)
+    baseline = "compile" if description["compile"] else "eager"
+    files = {_DESCRIPTION: json.dumps(description)}
+    files |= _kernel_files(directory, report, targets, baseline)
     files["optimized.py"] = _module_text(report["name"], source)
     files["report.json"] = json.dumps(report, indent=2)
     contents = {name: (text.rstrip("\n") + "\n").encode() for name, text in files.items()}

@@ -149,6 +149,7 @@ def optimize(
         notes=[*notes, *store_notes, *optimization.notes, *dict.fromkeys(calls.notes)],
         store=str(store.path),
         out=None,
+        tasks={},
     )
     description = calls.description(kept, is_eager)
     if options.out:
