@@ -1,5 +1,6 @@
 """A kernel from a workspace goes back into the module and the kernel store."""
 
+import functools
 import json
 import os
 import subprocess
@@ -119,7 +120,7 @@ class TwoRegions(torch.nn.Module):
 
 def test_a_launcher_runs_within_inductors_code(tmp_path, run, request):
     # On busy cores, a kernel's threads would wait for each other.
-    request.addfinalizer(lambda threads=torch.get_num_threads(): torch.set_num_threads(threads))
+    request.addfinalizer(functools.partial(torch.set_num_threads, torch.get_num_threads()))
     torch.set_num_threads(1)
     module, x, launcher = TwoRegions().eval(), torch.randn(64, 1024), tmp_path / "launcher.cu"
     launcher.write_text(LAUNCHER)
@@ -136,8 +137,12 @@ def test_a_launcher_runs_within_inductors_code(tmp_path, run, request):
             torch.testing.assert_close(fast(given), module(given), atol=1e-3, rtol=1e-3)
         assert kernel_calls() == before + calls
 
-    whole, part = (report["tasks"][f"optimize/{report['name']}{end}"] for end in ("", "_2"))
-    assert whole["runs"] == "compile" and "parts of this region" in whole["note"]
-    assert part["runs"] == "kernel" and report["kernels"][part["kernel"]]["form"] == "launcher"
-    assert whole["note"] in run(WARPSMITH, "workspace", "optimized", "work", "--device=host")
-    assert "over Inductor code without the module's kernels." in run("work/measure")
+    tasks = report["tasks"]
+    [index] = {task["kernel"] for task in tasks.values() if task["runs"] == "kernel"}
+    assert report["kernels"][index]["form"] == "launcher"
+    whole = next(name for name, task in tasks.items() if "parts of this region" in task["note"])
+    assert tasks[whole]["runs"] == "compile"
+    words = ["workspace", "optimized/suite.yaml", whole.partition("/")[2], "work", "--device=host"]
+    assert "against Inductor code without the module's kernels" in run(WARPSMITH, *words)
+    instructions = (tmp_path / "work/AGENTS.md").read_text()
+    assert tasks[whole]["note"] in instructions and "us, torch.compile" in instructions
