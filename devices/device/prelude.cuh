@@ -115,8 +115,22 @@ __device__ __forceinline__ float fast_tanh(float x, Yield...) {
   return y;
 #endif
 }
-template <typename... Yield>
-__device__ __forceinline__ float fast_exp(float x, Yield...) { return __expf(x); }
+// fast_exp<true> flushes a subnormal result to zero, which saves a GPU three of five instructions.
+template <bool FlushToZero = false, typename... Yield>
+__device__ __forceinline__ float fast_exp(float x, Yield...) {
+  if constexpr (FlushToZero) {
+#ifdef WARPSMITH_HOST_DEVICE
+    const float y = __expf(x);
+    return y < 0x1p-126f ? 0.0f : y;
+#else
+    float y;
+    asm("ex2.approx.ftz.f32 %0, %1;" : "=f"(y) : "f"(x * 1.44269504f));
+    return y;
+#endif
+  } else {
+    return __expf(x);
+  }
+}
 
 // Neither device has faster forms of these functions.
 template <typename... Yield>

@@ -6,9 +6,23 @@
 
 namespace warpsmith::fusion {
 
+OnlineSoftmax PickOnlineSoftmax(const Program& program, const Group& group,
+                                const std::string& scope, bool heuristic, Choices& choices) {
+  if (!HasSoftmax(group) || !choices.PickFlag(scope + ".online_softmax", heuristic))
+    return OnlineSoftmax::kNo;
+  // The host device has only one form of `exp`.
+  const bool fast = program.fast_math() ||
+                    (!program.target().is_host() && choices.PickFlag(scope + ".fast_exp", true));
+  return fast ? OnlineSoftmax::kWithFastExp : OnlineSoftmax::kYes;
+}
+
 Accumulators::Accumulators(KernelText& text, const RowPass& pass, Layout layout, int64_t chain,
-                           int64_t width)
-    : text_(&text), pass_(&pass), layout_(layout), width_(width) {
+                           OnlineSoftmax softmax, int64_t width)
+    : text_(&text),
+      pass_(&pass),
+      layout_(layout),
+      fast_exp_(softmax == OnlineSoftmax::kWithFastExp),
+      width_(width) {
   // A longer sequence of float32 additions loses more precision than PyTorch's sums do.
   constexpr int64_t kLongestChain = 2048;
   for (const ValueId id : pass.reductions) {
@@ -47,8 +61,72 @@ std::string Accumulators::Declare(const std::string& name, const std::string& ty
 }
 
 std::string Accumulators::Exp(Dtype dtype, const std::string& argument) const {
-  const char* single = text_->program().fast_math() ? "fast_exp" : "expf";
+  const char* single = fast_exp_ ? "fast_exp<true>" : "expf";
   return fmt::format("{}({})", dtype == Dtype::kFloat32 ? single : "exp", argument);
+}
+
+void Accumulators::BeginVector() {
+  for (Accumulator& softmax : accumulators_)
+    if (pass_->rescaled_sums.contains(softmax.id))
+      // The elements that a mask skips keep this value, and add nothing.
+      softmax.terms = Declare("terms", TypeName(softmax.dtype), "-INFINITY", true);
+}
+
+void Accumulators::EndVector() {
+  for (const Accumulator& softmax : accumulators_)
+    if (!softmax.terms.empty()) AddToSoftmax(softmax, softmax.terms + "[e]", true);
+}
+
+// The running maximum skips NaN and stays finite, so the step needs no branch. The sum records the
+// special rows: it is NaN after a NaN, infinite after plus infinity, and 0 if all elements are
+// minus infinity.
+void Accumulators::AddToSoftmax(const Accumulator& softmax, const std::string& element,
+                                bool whole_vector) {
+  const char* suffix = softmax.array ? "[e]" : "";
+  const std::string maximum = softmax.total + suffix;
+  const std::string sum = softmax.extra + suffix;
+  const std::string type = TypeName(softmax.dtype);
+  const char* single = softmax.dtype == Dtype::kFloat32 ? "f" : "";
+  const auto for_each = [&](const std::string& statement) {
+    if (whole_vector) text_->Line("#pragma unroll");
+    text_->Line((whole_vector ? "for (int e = 0; e < kVec; ++e) " : "") + statement);
+  };
+  const std::string earlier = text_->Fresh("earlier_max");
+  text_->Line(fmt::format("const {} {} = {};", type, earlier, maximum));
+  for_each(fmt::format("{0} = fmax{1}({0}, {2});", maximum, single, element));
+  text_->Line(
+      fmt::format("{0} = fmin{1}({0}, std::numeric_limits<{2}>::max());", maximum, single, type));
+  text_->Line(fmt::format("{} *= {};", sum, Exp(softmax.dtype, earlier + " - " + maximum)));
+  for_each(fmt::format("{} += {};", sum, Exp(softmax.dtype, element + " - " + maximum)));
+}
+
+void Accumulators::FinishSoftmax(const Accumulator& softmax, const RowThreads& threads) {
+  const Dtype dtype = softmax.dtype;
+  const char* suffix = softmax.array ? "[e]" : "";
+  const char* loop = softmax.array ? "for (int e = 0; e < kVec; ++e) " : "";
+  const std::string maximum = softmax.total + suffix;
+  const std::string sum = softmax.extra + suffix;
+  if (threads.per_row > 1) {
+    const std::string own = text_->Fresh("thread_max");
+    text_->Line(fmt::format("const {} {} = {};", TypeName(dtype), own, maximum));
+    text_->Line(fmt::format("{} = {};", maximum, threads.AllReduce("fmax", dtype, own)));
+    const std::string rescaled = fmt::format("{} * {}", sum, Exp(dtype, own + " - " + maximum));
+    text_->Line(fmt::format("{} = {};", sum, threads.AllReduce("sum", dtype, rescaled)));
+  }
+  const std::string is_finite = fmt::format("{0} > 0 && {0} < INFINITY", sum);
+  text_->Line("// The sum shows whether the true maximum is infinite or NaN.");
+  text_->Line(fmt::format("{0}if (!({1})) {2} = {3} == 0 ? -INFINITY : {3};", loop, is_finite,
+                          maximum, sum));
+  text_->Define(softmax.id, maximum);
+  for (const RescaledSum& result : pass_->rescaled_sums.at(softmax.id)) {
+    std::string name = sum;
+    // An element that equals an infinite maximum has the term NaN, unless the shift is finite.
+    if (!result.finite_shift) {
+      name = Declare("softmax_sum", TypeName(dtype), "NAN", softmax.array) + suffix;
+      text_->Line(fmt::format("{}if ({}) {} = {};", loop, is_finite, name, sum));
+    }
+    text_->Define(result.id, name);
+  }
 }
 
 void Accumulators::Update(const std::string& position, const std::string& is_new) {
@@ -63,26 +141,27 @@ void Accumulators::Update(const std::string& position, const std::string& is_new
         text_->AddTerm(reduction.name, total, reduction.operands[0]);
       continue;
     }
-    const std::string extra = accumulator.extra + suffix;
     const std::string value = text_->Name(reduction.operands[0]);
-    text_->Open(fmt::format(
-        "if ({})", IsBetterText(reduction.name.ends_with("max"), accumulator.dtype, value, total)));
-    const bool online = reduction.name == "max";
-    if (online)
-      text_->Line(fmt::format("{} *= {};", extra,
-                              Exp(accumulator.dtype, fmt::format("{} - {}", total, value))));
-    else
-      text_->Line(fmt::format("{} = {};", extra, position));
-    text_->Line(fmt::format("{} = {};", total, value));
-    text_->Close();
-    if (online)
-      text_->Line(fmt::format("{} += {};", extra,
-                              Exp(accumulator.dtype, fmt::format("{} - {}", value, total))));
+    if (!accumulator.terms.empty()) {
+      text_->Line(fmt::format("{}[e] = {};", accumulator.terms, value));
+    } else if (reduction.name == "max") {
+      AddToSoftmax(accumulator, value, false);
+    } else {
+      text_->Open(fmt::format(
+          "if ({})", IsBetterText(reduction.name == "argmax", accumulator.dtype, value, total)));
+      text_->Line(fmt::format("{}{} = {};", accumulator.extra, suffix, position));
+      text_->Line(fmt::format("{} = {};", total, value));
+      text_->Close();
+    }
   }
 }
 
-void Accumulators::Finish(int64_t threads) {
+void Accumulators::Finish(const RowThreads& threads) {
   for (const Accumulator& accumulator : accumulators_) {
+    if (pass_->rescaled_sums.contains(accumulator.id)) {
+      FinishSoftmax(accumulator, threads);
+      continue;
+    }
     const Value& reduction = text_->values()[accumulator.id];
     const Dtype dtype = accumulator.dtype;
     const std::string operation = reduction.name.substr(reduction.name.starts_with("arg") ? 3 : 0);
@@ -97,36 +176,21 @@ void Accumulators::Finish(int64_t threads) {
             CombineText(operation, dtype, fmt::format("{}[e + {}]", total, half), total + "[e]")));
       total += "[0]";
     }
-    if (threads > 1 && accumulator.extra.empty()) {
-      text_->Line(fmt::format("{} = {};", total, AllReduceText(operation, dtype, total, threads)));
-    } else if (threads > 1) {
+    if (threads.per_row > 1 && accumulator.extra.empty()) {
+      text_->Line(fmt::format("{} = {};", total, threads.AllReduce(operation, dtype, total)));
+    } else if (threads.per_row > 1) {
       const std::string own = text_->Fresh("thread_" + operation);
       text_->Line(fmt::format("const {} {} = {};", AccumulatorType(dtype), own, total));
-      text_->Line(fmt::format("{} = {};", total, AllReduceText(operation, dtype, own, threads)));
-      const std::string shared =
-          reduction.name == "max"
-              ? AllReduceText(
-                    "sum", dtype,
-                    fmt::format("{} * {}", extra, Exp(dtype, fmt::format("{} - {}", own, total))),
-                    threads)
-              : AllReduceText(
-                    "min", Dtype::kInt64,
-                    fmt::format("{0} == {1} || {0} != {0} ? {2} : std::numeric_limits<{3}>::max()",
-                                own, total, extra, text_->index_type()),
-                    threads);
-      text_->Line(fmt::format("{} = {};", extra, shared));
+      text_->Line(fmt::format("{} = {};", total, threads.AllReduce(operation, dtype, own)));
+      const std::string position =
+          fmt::format("{0} == {1} || {0} != {0} ? {2} : std::numeric_limits<{3}>::max()", own,
+                      total, extra, text_->index_type());
+      text_->Line(
+          fmt::format("{} = {};", extra, threads.AllReduce("min", Dtype::kInt64, position)));
     }
-    // The finite start hides a row in which every element is minus infinity.
-    if (pass_->rescaled_sums.contains(accumulator.id))
-      text_->Line(fmt::format("{0}if ({1} == 0) {{ {2} = -INFINITY; {1} = NAN; }}",
-                              suffix.empty() ? "" : "for (int e = 0; e < kVec; ++e) ", extra,
-                              total));
     if (accumulator.wide) total = fmt::format("float({})", total);
     text_->Define(accumulator.id,
                   reduction.name.starts_with("arg") ? fmt::format("int64_t({})", extra) : total);
-    if (const auto sum = pass_->rescaled_sums.find(accumulator.id);
-        sum != pass_->rescaled_sums.end())
-      text_->Define(sum->second, extra);
   }
 }
 

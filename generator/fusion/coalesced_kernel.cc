@@ -196,7 +196,7 @@ void WritePasses(KernelText& text, const Group& group) {
     scalar.ForEach(roots, pass.stores,
                    [&] { accumulators.Update(pass.variable.empty() ? "0" : pass.variable); });
     if (!pass.variable.empty()) text.Close();
-    accumulators.Finish(1);
+    accumulators.Finish();
   }
   scalar.ForEach({}, RowStores(group), nullptr);
 }

@@ -20,7 +20,7 @@ struct ElementSchedule {
   int64_t iterations = 1;     // Of a thread's grid-stride loop.
   int64_t blocks_per_sm = 0;  // Above 0, the grid is persistent.
   int64_t unroll = 1;         // Of the passes.
-  bool online_softmax = false;
+  OnlineSoftmax softmax = OnlineSoftmax::kNo;
   bool streaming = false;
 };
 
@@ -66,8 +66,7 @@ ElementSchedule PickElementSchedule(const Program& program, const Group& group, 
         choices.PickNumber(scope + ".blocks_per_sm", PowersOfTwo(1, 16), host ? 1 : 8);
   if (group.reduces_rows && target.unrolls_on_request())
     schedule.unroll = choices.PickNumber(scope + ".unroll", PowersOfTwo(1, 8), 4);
-  if (HasSoftmax(group))
-    schedule.online_softmax = choices.PickFlag(scope + ".online_softmax", !host);
+  schedule.softmax = PickOnlineSoftmax(program, group, scope, !host, choices);
   if (!host && schedule.width > 1)
     schedule.streaming = choices.PickFlag(scope + ".streaming", false);
   return schedule;
@@ -89,14 +88,14 @@ void WriteElements(KernelText& text, VectorText& vector, const Group& group,
   const int64_t parts = group.extents.at("part").constant().value_or(1);
   if (parts > 1) text.Declare("part", "blockIdx.y");
   vector.Begin("row", "row", !schedule.row_length);
-  for (const RowPass& pass : RowPasses(group, schedule.online_softmax)) {
+  for (const RowPass& pass : RowPasses(group, schedule.softmax != OnlineSoftmax::kNo)) {
     const std::vector<ValueId> roots = pass.Roots(group.values);
     text.traffic().BeginPass();
     vector.Prepare(roots);
     Accumulators accumulators(
         text, pass,
         vector.vectorized() ? Accumulators::Layout::kPerRow : Accumulators::Layout::kSingle,
-        pass.Length(group, text.program().target()));
+        pass.Length(group, text.program().target()), schedule.softmax);
     const std::string col = pass.variable.empty() ? "col" : pass.variable;
     const std::string length = pass.variable.empty() ? "1" : text.IndexText(group.extents.at(col));
     if (schedule.unroll > 1) text.Line(fmt::format("#pragma unroll {}", schedule.unroll));
@@ -107,7 +106,7 @@ void WriteElements(KernelText& text, VectorText& vector, const Group& group,
     if (pass.partial && !pass.variable.empty()) text.Cover(group.extents.at(col) + parts);
     vector.ForEach(roots, pass.stores, [&] { accumulators.Update(col); });
     text.Close();
-    accumulators.Finish(1);
+    accumulators.Finish();
   }
   if (const auto stores = RowStores(group); !stores.empty()) vector.ForEach({}, stores, nullptr);
 }

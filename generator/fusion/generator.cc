@@ -100,13 +100,22 @@ void WriteLoopKernel(Program& program, const Group& group, Choices& choices) {
     if (!WriteTransposeKernel(program, group, choices)) WriteElementKernel(program, group, choices);
     return;
   }
+  std::vector<std::string> methods = {"per_row", "per_column"};
+  std::string heuristic = RowsAreContiguous(program, group) ? "per_row" : "per_column";
+  if (heuristic == "per_column" && SuitsRowTileKernel(program, group)) {
+    methods.emplace_back("per_tile");
+    // A tile has no vector loads, so a shorter row would keep too few bytes in flight.
+    constexpr int64_t kShortestRow = 8;
+    if (program.target().Typical(group.extents.at("col")) >= kShortestRow) heuristic = "per_tile";
+  }
   const std::string method =
-      choices.Pick(choices.NextScope("reduction") + ".threads", {"per_row", "per_column"},
-                   RowsAreContiguous(program, group) ? "per_row" : "per_column");
+      choices.Pick(choices.NextScope("reduction") + ".threads", methods, heuristic);
   // Both kinds of scope count every reduction, so that a method does not rename later kernels.
-  choices.NextScope(method == "per_row" ? "columns" : "rows");
+  choices.NextScope(method == "per_column" ? "rows" : "columns");
   if (method == "per_row")
     WriteRowKernel(program, group, choices);
+  else if (method == "per_tile")
+    WriteRowTileKernel(program, group, choices);
   else
     WriteElementKernel(program, group, choices);
 }

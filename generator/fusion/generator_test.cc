@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include <cmath>
 #include <map>
 #include <regex>
 #include <set>
@@ -62,7 +63,40 @@ TEST_F(GeneratorTest, SoftmaxAndItsInputAreOneKernelThatLoadsOnce) {
   const Generated generated = Write().value();
   EXPECT_EQ(generated.kernels, 1U);
   EXPECT_THAT(generated.source, HasSubstr("x_cache[item] = load_vec<kVec>"));
-  EXPECT_THAT(Write({{"rows0.cache", "none"}}).value().source, HasSubstr("row_sum *= expf("));
+  EXPECT_THAT(Write({{"rows0.cache", "none"}}).value().source,
+              HasSubstr("row_sum *= fast_exp<true>("));
+  EXPECT_THAT(Write({{"rows0.cache", "none"}, {"rows0.fast_exp", "no"}}).value().source,
+              Not(HasSubstr("fast_exp")));
+}
+
+TEST_F(GeneratorTest, AShort16BitSoftmaxComputesEachPowerOnce) {
+  const NodeId x = graph_.Cast(graph_.Input("x", Dtype::kBFloat16, {a_, c_}), Dtype::kFloat32);
+  graph_.AddOutput("y", graph_.Cast(Softmax(x), Dtype::kBFloat16));
+  const auto flops = [&](const std::map<std::string, std::string>& preferred) {
+    return Write(preferred).value().traffic.at(0).flops;
+  };
+  // The other schedule repeats a subtraction and an `exp`.
+  EXPECT_EQ(flops({{"rows0.keep_powers", "no"}, {"rows0.online_softmax", "no"}}) - flops({}),
+            2 * 256 * 1024);
+}
+
+TEST_F(GeneratorTest, OnlyAPowerThatIsStoredWith16BitsUsesTheFastExp) {
+  const NodeId x = Input("x", {a_, c_});
+  const NodeId shifted = graph_.Pointwise("sub", {x, OfRow("max", x)});
+  const NodeId sum = OfRow("sum", graph_.Pointwise("exp", {shifted}));
+  const NodeId power =
+      graph_.Pointwise("exp", {graph_.Pointwise("sub", {shifted, graph_.Pointwise("log", {sum})})});
+  // This float32 output rules out `math.fast`.
+  graph_.AddOutput("z", graph_.Reduce("max", x, {1}));
+  const Graph start = graph_;
+  const auto is_exact = [&](Dtype dtype, const char* operation) {
+    graph_ = start;
+    graph_.AddOutput("y", graph_.Cast(graph_.Pointwise(operation, {power, x}), dtype));
+    return Write({{"rows0.cache", "none"}}).value().source.find("expf(") != std::string::npos;
+  };
+  EXPECT_FALSE(is_exact(Dtype::kBFloat16, "mul"));
+  EXPECT_TRUE(is_exact(Dtype::kBFloat16, "sub"));
+  EXPECT_TRUE(is_exact(Dtype::kFloat32, "mul"));
 }
 
 TEST_F(GeneratorTest, AReductionsMethodDoesNotRenameLaterKernels) {
@@ -121,6 +155,31 @@ TEST_F(GeneratorTest, LinearLayerIsALibraryStepWithoutCopies) {
   EXPECT_THAT(plan.launches[0].args, ElementsAre("x", "w", "bias"));
   ops_ = LibraryUse::kNone;
   EXPECT_EQ(Write().value().library_steps, 0U);
+}
+
+TEST_F(GeneratorTest, AGpusProductIsALibraryStepUnlessOursSavesALaunch) {
+  const NodeId x = Input("x", {a_, c_});
+  const NodeId vector = Input("v", {c_, 1});
+  const NodeId matrix = Input("w", {c_, b_});
+  const NodeId plain = graph_.Matmul(x, vector);
+  const NodeId with_epilogue = graph_.Pointwise("tanh", {plain});
+  const NodeId with_prologue = graph_.Matmul(graph_.Pointwise("neg", {x}), vector);
+  const NodeId large = graph_.Pointwise("tanh", {graph_.Matmul(x, matrix)});
+  const Graph nodes = graph_;
+  const auto library_steps = [&](NodeId result,
+                                 const std::map<std::string, std::string>& preferred = {}) {
+    graph_ = nodes;
+    graph_.AddOutput("y", result);
+    return Write(preferred).value().library_steps;
+  };
+  EXPECT_EQ(library_steps(plain), 1U);
+  EXPECT_EQ(library_steps(large), 1U);
+  EXPECT_EQ(library_steps(with_epilogue), 0U);
+  EXPECT_EQ(library_steps(with_prologue), 0U);
+  EXPECT_EQ(library_steps(plain, {{"matmul0.method", "reduction"}}), 0U);
+  EXPECT_EQ(library_steps(large, {{"matmul0.method", "tiles"}}), 0U);
+  gpu_.kind = DeviceKind::kHost;
+  EXPECT_EQ(library_steps(plain), 0U);
 }
 
 TEST_F(GeneratorTest, DeepNetworkReusesItsTempsUntilItExceedsTheLaunches) {
@@ -274,6 +333,60 @@ TEST_F(GeneratorTest, TrafficCountsEachPassThatLoadsARow) {
   EXPECT_EQ(BytesRead(Write({{"rows0.cache", "none"}}).value()), 2 * kMatrixBytes);
   EXPECT_EQ(BytesRead(Write({{"rows0.cache", "none"}, {"rows0.online_softmax", "no"}}).value()),
             3 * kMatrixBytes);
+}
+
+TEST_F(GeneratorTest, ALongRowIsReadOnceIfAClusterHoldsIt) {
+  graph_.AddOutput("y", Softmax(Input("x", {a_, c_})));
+  gpu_.max_shared_bytes = 227 << 10;
+  const auto expect = [&](int64_t length, const std::vector<std::string>& cluster, double reads) {
+    train_["c"] = length;
+    const Generated generated = Write().value();
+    EXPECT_EQ(ParsePlan(generated.source).value().launches.at(0).cluster, cluster) << length;
+    EXPECT_EQ(BytesRead(generated), reads * 256 * 4 * static_cast<double>(length)) << length;
+  };
+  expect(49152, {}, 1);
+  expect(65536, {"4"}, 1);
+  expect(393216, {"8"}, 1);
+  expect(524288, {}, 2);
+  gpu_.architecture = "sm_80";
+  expect(65536, {}, 2);
+}
+
+TEST_F(GeneratorTest, ALogSumExpReadsItsRowOnceWithoutACache) {
+  const NodeId x = Input("x", {a_, c_});
+  const auto constant = [&](double value) {
+    return graph_.Constant(value, Dtype::kFloat32, {a_, c_});
+  };
+  const NodeId maximum = OfRow("max", x);
+  const NodeId infinite =
+      graph_.Pointwise("eq", {graph_.Pointwise("abs", {maximum}), constant(INFINITY)});
+  const NodeId shift = graph_.Pointwise("where", {infinite, constant(0), maximum});
+  graph_.AddOutput(
+      "y",
+      graph_.Reduce("sum", graph_.Pointwise("exp", {graph_.Pointwise("sub", {x, shift})}), {1}));
+  gpu_.max_shared_bytes = 227 << 10;
+  for (const int64_t length : {1 << 10, 1 << 15, 1 << 17, 1 << 20}) {
+    train_["c"] = length;
+    const Generated generated = Write().value();
+    EXPECT_EQ(BytesRead(generated), 256 * 4 * static_cast<double>(length));
+    EXPECT_THAT(generated.source, Not(HasSubstr("_cache")));
+  }
+}
+
+TEST_F(GeneratorTest, AStridedRowIsReadOnceIfATileHoldsIt) {
+  const Shape shape = {a_, b_, c_};
+  const NodeId x = Input("x", shape);
+  const NodeId squares = graph_.Reduce("sum", graph_.Pointwise("mul", {x, x}), {1});
+  graph_.AddOutput(
+      "y",
+      graph_.Pointwise("div", {x, graph_.View(squares, shape, {Axis(shape, 0), Axis(shape, 2)})}));
+  const auto reads = [&](int64_t length, const std::map<std::string, std::string>& preferred) {
+    train_["b"] = length;
+    return BytesRead(Write(preferred).value()) / (256 * 1024 * 4 * static_cast<double>(length));
+  };
+  for (const int64_t length : {8, 64, 100, 4096}) EXPECT_EQ(reads(length, {}), 1) << length;
+  EXPECT_EQ(reads(4097, {}), 2);
+  EXPECT_EQ(reads(64, {{"reduction0.threads", "per_column"}}), 2);
 }
 
 TEST_F(GeneratorTest, TrafficCountsAProductsOperandsAndArithmetic) {

@@ -66,6 +66,7 @@ double Apply(std::string_view name, double a, double b = 0, double c = 0) {
   if (name == "neg") return -a;
   if (name == "where") return a != 0 ? b : c;
   if (name == "div" || name == "exact_div") return a / b;
+  if (name == "fmax") return std::fmax(a, b);
   if (name == "fmin") return std::fmin(a, b);
   if (name == "fmod") return std::fmod(a, b);
   if (name == "abs") return std::abs(a);

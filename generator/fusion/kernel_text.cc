@@ -317,8 +317,8 @@ std::string KernelText::Expression(ValueId id) {
     case Value::Kind::kLoad:
     case Value::Kind::kOperation:
       traffic_.Count(id);
-      text = value.kind == Value::Kind::kLoad ? Loaded(value.node, LoadText(id))
-                                              : OperationText(value);
+      text =
+          value.kind == Value::Kind::kLoad ? Loaded(value.node, LoadText(id)) : OperationText(id);
       break;
     case Value::Kind::kBranch:
     case Value::Kind::kWindow:
@@ -330,7 +330,9 @@ std::string KernelText::Expression(ValueId id) {
   // An assignment narrows a small integer or a bool, which C++ would otherwise promote to int.
   const bool narrows = value.kind == Value::Kind::kOperation && SizeOf(value.dtype) < 4 &&
                        !FindOperation(value.name)->predicate && value.name != "cast";
-  if (uses_[id] <= 1 && text.size() <= kLongestNested && !narrows) return text;
+  // Nested in a selection, a fast form would be predicated, which costs more than it saves.
+  if (uses_[id] <= 1 && text.size() <= kLongestNested && !narrows && !fast_forms_.contains(id))
+    return text;
   return Assign(id, text);
 }
 
@@ -372,7 +374,25 @@ std::string KernelText::FmaText(ValueId product, const std::string& addend) {
   return fmt::format("fmaf({}, {})", fmt::join(factors, ", "), addend);
 }
 
-std::string KernelText::OperationText(const Value& value) {
+// A GPU has no 64-bit integer unit, so the part that varies with the position uses the index type.
+std::string KernelText::PositionTestText(const Value& equality) {
+  if (equality.name != "eq" || program_->target().is_host()) return "";
+  for (size_t i = 0; i < 2; ++i) {
+    const Value& position = values()[equality.operands[i]];
+    const ValueId other = equality.operands[1 - i];
+    if (position.kind != Value::Kind::kIndex || position.variables.empty() ||
+        values()[other].kind != Value::Kind::kLoad)
+      continue;
+    const std::string name = Name(other);
+    return fmt::format("bool(({0} == {1}({0})) & ({1}({0}) == {2}))", name, index_type(),
+                       IndexText(position.indices[0]));
+  }
+  return "";
+}
+
+std::string KernelText::OperationText(ValueId id) {
+  const Value& value = values()[id];
+  if (std::string test = PositionTestText(value); !test.empty()) return test;
   for (size_t i = 0; value.name == "add" && i < 2; ++i)
     if (uses_[value.operands[i]] == 1 && IsContractible(value.operands[i]))
       return FmaText(value.operands[i], Expression(value.operands[1 - i]));
@@ -381,7 +401,8 @@ std::string KernelText::OperationText(const Value& value) {
   const Operation& operation = *FindOperation(value.name);
   const std::string pattern =
       PatternOf(operation, values()[value.operands.back()].dtype,
-                program_->fast_math() && operation.HasFastForm(program_->target().device().kind));
+                (program_->fast_math() || fast_forms_.contains(id)) &&
+                    operation.HasFastForm(program_->target().device().kind));
   std::string text = pattern;
   for (size_t i = 0; i < value.operands.size(); ++i) {
     const std::string slot = fmt::format("{{{}}}", i);

@@ -15,7 +15,8 @@
 
 namespace warpsmith::fusion {
 
-// Returns the text that combines two values of a reduction or scan: sum, prod, max, min or fmin.
+// Returns the text that combines two values of a reduction or scan: sum, prod, max, min, fmax or
+// fmin.
 std::string CombineText(const std::string& reduction, Dtype dtype, const std::string& a,
                         const std::string& b);
 // Returns the value that leaves any other unchanged in such a reduction, or in argmax or argmin.
@@ -55,6 +56,8 @@ class KernelText {
 
   // Adds `constexpr int name = value;` before the kernel's functions.
   void Constant(const std::string& name, int64_t value);
+  // Adds the definition of a function after the constants so far.
+  void AddHelper(const std::string& definition) { constants_ += definition; }
   void Line(const std::string& text);
   // Opens a braced scope. Bindings and emitted values last until it is closed.
   void Open(const std::string& head);
@@ -68,6 +71,8 @@ class KernelText {
   void Bind(const std::string& variable, const std::string& text);
   void Define(ValueId id, const std::string& text);
   void DefineAnchor(const std::string& text);
+  // Gives an operation its fast form, even if the candidate does not use fast math.
+  void UseFastForm(ValueId id) { fast_forms_.insert(id); }
   // Makes a load read an array of vectors instead of memory. Within a loop over `e`, its element
   // is the one at `position + e`.
   void Stage(ValueId load, const std::string& vectors, const Index& position);
@@ -140,7 +145,9 @@ class KernelText {
   std::string AddParameter(int order, const std::string& type, const std::string& argument);
   std::string AtomText(const Atom& atom);
   std::string LoadText(ValueId load);
-  std::string OperationText(const Value& value);
+  std::string OperationText(ValueId id);
+  // Returns the test that a value equals a position, or "" if `equality` is no such test.
+  std::string PositionTestText(const Value& equality);
   [[nodiscard]] bool IsContractible(ValueId product) const;
   std::string FmaText(ValueId product, const std::string& addend);
   std::string EmitBranch(const Value& branch);
@@ -155,6 +162,7 @@ class KernelText {
   std::set<std::string> locals_;
   int temporaries_ = 0;
   std::vector<size_t> uses_;
+  std::set<ValueId> fast_forms_;
   std::vector<Scope> scopes_ = {{}};
   std::vector<Parameter> parameters_;
   std::map<std::string, int64_t> fixed_sizes_;  // The key is a parameter's name.

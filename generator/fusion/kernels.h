@@ -15,6 +15,11 @@ void WriteElementKernel(Program& program, const Group& group, Choices& choices);
 // The threads of a warp or block share a row. This suits reductions over adjacent elements.
 void WriteRowKernel(Program& program, const Group& group, Choices& choices);
 
+// A GPU's block keeps a tile of adjacent, strided rows in registers, so that several passes load
+// them only once. The group must suit it.
+[[nodiscard]] bool SuitsRowTileKernel(Program& program, const Group& group);
+void WriteRowTileKernel(Program& program, const Group& group, Choices& choices);
+
 // A CPU runs adjacent threads in SIMD lanes. In this kernel they take adjacent results of a row of
 // any length, and each keeps a block of sums in registers. Returns false, and adds nothing, if the
 // device is a GPU, the group's loads do not suit it, or the choices decline.

@@ -53,6 +53,7 @@ constexpr std::array kOperations = {
     Predicate("le", 2, "{0} <= {1}"),
     Predicate("gt", 2, "{0} > {1}"),
     Predicate("ge", 2, "{0} >= {1}"),
+    Function("fmax", 2, "fmax$({0}, {1})", 1),
     Function("fmin", 2, "fmin$({0}, {1})", 1),
     Function("floor", 1, "floor$({0})", 1),
     Function("ceil", 1, "ceil$({0})", 1),

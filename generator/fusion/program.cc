@@ -30,7 +30,7 @@ constexpr std::string_view kReservedWords =
     " sqrt rsqrt exp expm1 log log1p pow tanh erf sin cos std linux unix NAN INFINITY NULL"
     " fma fmaf memcpy fmin fminf to_float from_float fast_erf fast_exp fast_expm1 fast_log1p "
     "fast_tanh"
-    " sm_count warp_size max_shared ";
+    " fmax fmaxf expf row_reduce sm_count warp_size max_shared ";
 
 std::string Quoted(const std::vector<std::string>& texts) {
   const std::string joined = fmt::format("{}", fmt::join(texts, ", "));
@@ -50,6 +50,7 @@ std::string LaunchText(const LaunchSpec& launch) {
   std::string text = fmt::format("  - kernel: {}\n    grid: {}\n    block: {}\n", launch.kernel,
                                  Quoted(launch.grid), Quoted(launch.block));
   if (launch.shared != "0") text += fmt::format("    shared: {}\n", Quoted({launch.shared}));
+  if (!launch.cluster.empty()) text += fmt::format("    cluster: {}\n", Quoted(launch.cluster));
   return text + fmt::format("    args: {}\n", Quoted(launch.args));
 }
 

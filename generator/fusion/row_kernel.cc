@@ -8,6 +8,7 @@
 #include <set>
 #include <string>
 
+#include "common/model/dtype.h"
 #include "generator/fusion/accumulators.h"
 #include "generator/fusion/column_sums.h"
 #include "generator/fusion/kernels.h"
@@ -20,11 +21,32 @@ namespace {
 // Leaves a thread 64 registers if its cache takes at most half of them, and otherwise 128. Small
 // blocks with a small cache need no bound.
 void BoundOccupancy(KernelText& text, const Group& group, const RowSchedule& schedule) {
-  const int64_t threads = schedule.threads.per_row * schedule.threads.rows;
-  const int64_t arrays = std::ssize(schedule.cached) + std::ssize(ColumnSums(group));
+  const int64_t threads = schedule.threads.per_block();
+  const int64_t arrays =
+      std::ssize(schedule.cached) + std::ssize(ColumnSums(group)) - (schedule.keeps_powers ? 1 : 0);
   const bool small_cache = schedule.items * schedule.width * arrays <= 32;
   if (text.program().target().is_host() || (small_cache && threads < kLargeBlock)) return;
   text.SetBlocksPerMultiprocessor(std::max<int64_t>(1, (small_cache ? 1024 : 512) / threads));
+}
+
+// Selects `fast_exp` for the powers that are only scaled, selected and stored with 16 bits. Its
+// relative error stays below 2^-16, which is a small part of that rounding.
+void UseFastExpBeforeRounding(KernelText& text, const Group& group) {
+  const Values& values = group.values;
+  std::set<ValueId> exact;
+  for (const Store& store : group.stores) {
+    const Dtype dtype = text.program().graph()[store.node].dtype;
+    if (!IsFloating(dtype) || SizeOf(dtype) != 2) exact.insert(store.value);
+  }
+  const std::set<std::string> keep_relative_error = {"mul", "div", "neg", "where"};
+  const std::vector<ValueId> reachable = values.Reachable(group.Roots(), true);
+  for (const ValueId id : reachable | std::views::reverse) {
+    const Value& value = values[id];
+    const bool tolerant = value.kind == Value::Kind::kOperation && !exact.contains(id);
+    if (tolerant && value.name == "exp") text.UseFastForm(id);
+    if (tolerant && keep_relative_error.contains(value.name)) continue;
+    for (const ValueId input : values.Inputs(id)) exact.insert(input);
+  }
 }
 
 // Writes the passes of one row. Without a vector it is the plain form, which suits any size.
@@ -53,7 +75,11 @@ class RowWriter {
                               text_->Operand(group_->Variable("row") * group_->extents.at("col"))));
     if (group_->extents.at("part") != 1) text_->Declare("part", "blockIdx.y");
     if (vector_->vectorized()) DeclareCaches();
-    for (const RowPass& pass : RowPasses(*group_, schedule_->online_softmax)) WritePass(pass);
+    if (vector_->vectorized() && !text_->program().target().is_host())
+      for (const ValueId id : group_->values.Reachable(group_->Roots(), true))
+        for (const Index& index : group_->values[id].indices) DeclareRowCoordinates(index);
+    for (const RowPass& pass : RowPasses(*group_, schedule_->softmax != OnlineSoftmax::kNo))
+      WritePass(pass);
     const std::vector<Store> stores = RowStores(*group_);
     if (stores.empty()) return;
     if (Shared()) text_->Open(fmt::format("if ({}lane == 0)", Active()));
@@ -64,6 +90,26 @@ class RowWriter {
   [[nodiscard]] bool Shared() const { return schedule_->threads.per_row > 1; }
   [[nodiscard]] const char* Active() const {
     return schedule_->threads.masked() ? "active && " : "";
+  }
+
+  // Declares the index's divisions of `row`, which the branches of the loops would each repeat. A
+  // factor of the row count cannot be zero. Returns whether the index has no other division.
+  bool DeclareRowCoordinates(const Index& index) {
+    bool all = true;
+    for (const Index::Term& term : index.terms()) {
+      for (const AtomPtr& atom : term.factors) {
+        if (atom->variables.empty() || atom->kind == Atom::Kind::kVariable) continue;
+        const bool divides =
+            atom->kind == Atom::Kind::kQuotient || atom->kind == Atom::Kind::kRemainder;
+        if (divides && DeclareRowCoordinates(atom->a) &&
+            atom->variables == std::vector<std::string>{"row"} &&
+            DivideExactly(group_->extents.at("row"), atom->b))
+          text_->IndexText(Index(atom));
+        else
+          all = false;
+      }
+    }
+    return all;
   }
 
   void DeclareCaches() {
@@ -84,7 +130,7 @@ class RowWriter {
             earlier.empty()
                 ? ""
                 : fmt::format(" + ceil_div({}, 16) * {}",
-                              text_->IndexText(schedule_->Span(*group_)),
+                              text_->IndexText(schedule_->BlockSpan(*group_)),
                               16 * BytesPerColumn(text_->program(), *group_, earlier))));
       earlier.insert(id);
     }
@@ -125,6 +171,9 @@ class RowWriter {
   int OpenLoop(const RowPass& pass, const std::string& col, bool cached) {
     const std::string shift = vector_->cover() == RowCover::kMasked ? " - shift" : "";
     slot_ = shift.empty() ? "[col / kVec]" : "[(col + shift) / kVec]";
+    if (schedule_->threads.blocks > 1)
+      slot_ = fmt::format("[unsigned({}) / (kThreadsPerRow * kVec) * kThreads + threadIdx.x]",
+                          shift.empty() ? "col" : "col + shift");
     const std::string length =
         pass.variable.empty() ? "1" : text_->IndexText(group_->extents.at(col));
     const std::string scale = vector_->vectorized() ? " * kVec" : "";
@@ -149,6 +198,11 @@ class RowWriter {
     return 1;
   }
 
+  // Reads the current vector at once. Single elements would cause bank conflicts.
+  void ReadShared(const std::string& name, const std::string& cache) {
+    text_->Line(fmt::format("const auto {} = load_vec<kVec>({}{}.data);", name, cache, slot_));
+  }
+
   // Defines the cached values that an earlier pass has stored, and emits the loads that this pass
   // stores. Returns the computed values that this pass must store, each with its vector.
   std::map<ValueId, std::string> UseCaches(const std::vector<ValueId>& roots) {
@@ -160,20 +214,45 @@ class RowWriter {
           !std::ranges::binary_search(text_->Unconditional(roots), id))
         continue;
       const std::string name = text_->Fresh("kept");
-      text_->Line(fmt::format("auto& {} = {}{};", name, cache, slot_));
-      if (filled_.insert(id).second)
-        pending[id] = name;
+      const bool filled = !filled_.insert(id).second;
+      if (filled && schedule_->cache == "shared")
+        ReadShared(name, cache);
       else
+        text_->Line(fmt::format("auto& {} = {}{};", name, cache, slot_));
+      if (filled)
         text_->Define(id, name + "[e]");
+      else
+        pending[id] = name;
     }
     for (const ValueId load : vector_->VectorLoads(roots)) {
       if (!caches_.contains(load)) continue;
-      if (filled_.insert(load).second)
+      if (filled_.insert(load).second) {
         vector_->EmitLoad(load, caches_[load] + slot_);
-      else
+      } else if (schedule_->cache == "shared") {
+        const std::string name = text_->Fresh("kept");
+        ReadShared(name, caches_[load]);
+        vector_->Reuse(load, name);
+      } else {
         vector_->Reuse(load, caches_[load] + slot_);
+      }
     }
     return pending;
+  }
+
+  // Fills the caches of the loads that this pass is the first to need. In a loop of their own,
+  // these loads are all in flight at once.
+  void LoadTile(const RowPass& pass, const std::vector<ValueId>& roots) {
+    std::vector<ValueId> loads;
+    for (const ValueId id : text_->Unconditional(roots))
+      if (group_->values[id].kind == Value::Kind::kLoad && caches_.contains(id) &&
+          !filled_.contains(id))
+        loads.push_back(id);
+    if (loads.empty()) return;
+    int scopes = OpenLoops(pass, "col", true);
+    for (const ValueId load : vector_->VectorLoads(loads))
+      if (caches_.contains(load) && filled_.insert(load).second)
+        vector_->EmitLoad(load, caches_[load] + slot_);
+    while (scopes-- > 0) text_->Close();
   }
 
   void WritePass(const RowPass& pass) {
@@ -185,20 +264,23 @@ class RowWriter {
         *text_, pass, simd ? Accumulators::Layout::kPerElement : Accumulators::Layout::kSingle,
         pass.Length(*group_, text_->program().target()) / schedule_->threads.per_row /
             (simd ? schedule_->width : 1),
-        schedule_->width);
+        schedule_->softmax, schedule_->width);
     const std::string col = pass.variable.empty() ? "col" : pass.variable;
     const bool cached = vector_->vectorized() && schedule_->cache != "none" &&
                         pass.variable == "col" && !pass.partial;
+    if (vector_->cover() == RowCover::kStrided) LoadTile(pass, roots);
     int scopes = OpenLoops(pass, col, cached);
     const auto pending = cached ? UseCaches(roots) : std::map<ValueId, std::string>{};
+    if (vector_->vectorized()) accumulators.BeginVector();
     vector_->ForEach(roots, pass.stores, [&] {
       for (const auto& [id, name] : pending)
         text_->Line(fmt::format("{}[e] = {};", name, text_->Name(id)));
       accumulators.Update(vector_->vectorized() ? col + " + e" : col, is_new_);
       if (!pass.column_sums.empty()) sums_.Update();
     });
+    accumulators.EndVector();
     while (scopes-- > 0) text_->Close();
-    accumulators.Finish(schedule_->threads.per_row);
+    accumulators.Finish(schedule_->threads);
   }
 
   KernelText* text_;
@@ -233,14 +315,17 @@ std::vector<std::string> VectorConditions(KernelText& text, const Group& group,
   return conditions;
 }
 
-}  // namespace
-
-void WriteRowKernel(Program& program, const Group& original, Choices& choices) {
+// Splits the variables of the passes that the group's indices divide.
+Group WithSplitPasses(const Group& original) {
   Group group = original;
   for (const std::string& variable : PassVariables(original))
     if (const auto divisor = InnermostDivisor(group, variable))
       group = SplitVariable(group, variable, *divisor);
-  const RowSchedule schedule = PickRowSchedule(program, group, choices);
+  return group;
+}
+
+void WriteScheduledRows(Program& program, const Group& group, const RowSchedule& schedule,
+                        Choices& choices) {
   // With column sums, the threads of a row go through all the rows of one part.
   const std::vector<Store> sums = ColumnSums(group);
   const Index rows =
@@ -250,6 +335,10 @@ void WriteRowKernel(Program& program, const Group& original, Choices& choices) {
   KernelText text(program, group,
                   {"lane", "active", "item", "next", "shift", "row_cache", "kItems", "kParts"});
   if (schedule.cache == "registers") BoundOccupancy(text, group, schedule);
+  // Shared memory limits a cluster's occupancy, so its threads can have 64 registers.
+  if (schedule.threads.blocks > 1 && schedule.threads.per_block() >= kLargeBlock)
+    text.SetBlocksPerMultiprocessor(2 * kLargeBlock / schedule.threads.per_block());
+  if (schedule.softmax == OnlineSoftmax::kWithFastExp) UseFastExpBeforeRounding(text, group);
   VectorText scalar(text, group, std::nullopt);
   LaunchSpec launch = schedule.threads.Launch(program, rows);
   if (parts > 1) {
@@ -277,8 +366,8 @@ void WriteRowKernel(Program& program, const Group& original, Choices& choices) {
     if (schedule.cache != "none") text.Constant("kItems", schedule.items);
     if (schedule.cache == "shared")
       launch.shared =
-          fmt::format("ceil_div(min({}, {}), 16) * {}", program.SizeText(schedule.Span(group)),
-                      schedule.items * schedule.threads.per_row * schedule.width,
+          fmt::format("ceil_div(min({}, {}), 16) * {}", program.SizeText(schedule.BlockSpan(group)),
+                      schedule.items * schedule.threads.per_block() * schedule.width,
                       16 * BytesPerColumn(program, group, schedule.cached));
     std::string slow;
     if (!condition.empty()) {
@@ -291,6 +380,22 @@ void WriteRowKernel(Program& program, const Group& original, Choices& choices) {
                PickConstantSizes(text, schedule.scope, choices));
   }
   text.EndKernel("reduce_rows", "Each row has kThreadsPerRow threads.", std::move(launch));
+}
+
+}  // namespace
+
+void WriteRowKernel(Program& program, const Group& original, Choices& choices) {
+  const Group group = WithSplitPasses(original);
+  WriteScheduledRows(program, group, PickRowSchedule(program, group, choices), choices);
+}
+
+bool SuitsRowTileKernel(Program& program, const Group& group) {
+  return FitsTile(program, WithSplitPasses(group));
+}
+
+void WriteRowTileKernel(Program& program, const Group& original, Choices& choices) {
+  const Group group = WithSplitPasses(original);
+  WriteScheduledRows(program, group, PickTileSchedule(program, group, choices), choices);
 }
 
 }  // namespace warpsmith::fusion

@@ -1,6 +1,7 @@
 #include "generator/fusion/row_passes.h"
 
 #include <algorithm>
+#include <cmath>
 #include <iterator>
 #include <optional>
 #include <tuple>
@@ -8,22 +9,40 @@
 namespace warpsmith::fusion {
 namespace {
 
-// Returns the maximum if the value is sum(exp(x - max(x))).
-std::optional<ValueId> SoftmaxMaximum(const Values& values, ValueId id) {
-  const auto is = [&](ValueId value, Value::Kind kind, const char* name) {
-    return values[value].kind == kind && values[value].name == name;
+bool Is(const Value& value, Value::Kind kind, const char* name) {
+  return value.kind == kind && value.name == name;
+}
+
+// Returns m if the value is `abs(m) == INFINITY ? 0 : m`.
+std::optional<ValueId> ZeroedIfInfinite(const Values& values, ValueId id) {
+  const auto is_constant = [&](ValueId value, double number) {
+    return values[value].kind == Value::Kind::kConstant && values[value].number == number;
   };
-  if (!is(id, Value::Kind::kRow, "sum") || values[id].partial) return std::nullopt;
-  const ValueId power = values[id].operands[0];
-  if (!is(power, Value::Kind::kOperation, "exp")) return std::nullopt;
-  const ValueId shifted = values[power].operands[0];
-  if (!is(shifted, Value::Kind::kOperation, "sub")) return std::nullopt;
-  const ValueId maximum = values[shifted].operands[1];
-  if (!is(maximum, Value::Kind::kRow, "max") || values[maximum].partial ||
-      values[maximum].operands[0] != values[shifted].operands[0] ||
-      values[maximum].loops != values[id].loops)
+  if (!Is(values[id], Value::Kind::kOperation, "where")) return std::nullopt;
+  const std::vector<ValueId>& operands = values[id].operands;
+  const Value& test = values[operands[0]];
+  if (!Is(test, Value::Kind::kOperation, "eq") || !is_constant(test.operands[1], INFINITY) ||
+      !is_constant(operands[1], 0))
     return std::nullopt;
-  return maximum;
+  const Value& magnitude = values[test.operands[0]];
+  if (!Is(magnitude, Value::Kind::kOperation, "abs") || magnitude.operands[0] != operands[2])
+    return std::nullopt;
+  return operands[2];
+}
+
+std::optional<RescaledSum> AsRescaledSum(const Values& values, ValueId id) {
+  if (!Is(values[id], Value::Kind::kRow, "sum") || values[id].partial) return std::nullopt;
+  const Value& power = values[values[id].operands[0]];
+  if (!Is(power, Value::Kind::kOperation, "exp")) return std::nullopt;
+  const Value& shifted = values[power.operands[0]];
+  if (!Is(shifted, Value::Kind::kOperation, "sub")) return std::nullopt;
+  const std::optional<ValueId> zeroed = ZeroedIfInfinite(values, shifted.operands[1]);
+  const RescaledSum sum{id, zeroed.value_or(shifted.operands[1]), zeroed.has_value()};
+  const Value& maximum = values[sum.maximum];
+  if (!Is(maximum, Value::Kind::kRow, "max") || maximum.partial ||
+      maximum.operands[0] != shifted.operands[0] || maximum.loops != values[id].loops)
+    return std::nullopt;
+  return sum;
 }
 
 std::string LoopName(const Index& loop) { return loop == 0 ? "" : VariableOf(loop)->name; }
@@ -45,10 +64,15 @@ std::vector<ValueId> RowPass::Roots(const Values& values) const {
   return roots;
 }
 
-bool HasSoftmax(const Group& group) {
-  return std::ranges::any_of(group.values.Reachable(group.Roots(), true), [&](ValueId id) {
-    return SoftmaxMaximum(group.values, id).has_value();
-  });
+bool HasSoftmax(const Group& group) { return !SoftmaxTerms(group).empty(); }
+
+std::set<ValueId> SoftmaxTerms(const Group& group) {
+  const Values& values = group.values;
+  std::set<ValueId> terms;
+  for (const ValueId id : values.Reachable(group.Roots(), true))
+    if (const auto sum = AsRescaledSum(values, id))
+      terms.insert({values[sum->maximum].operands[0], values[id].operands[0]});
+  return terms;
 }
 
 std::vector<RowPass> RowPasses(const Group& group, bool online_softmax) {
@@ -60,11 +84,11 @@ std::vector<RowPass> RowPasses(const Group& group, bool online_softmax) {
     for (const ValueId input : values.Inputs(id)) depth[id] = std::max(depth[id], depth[input]);
     const Value& value = values[id];
     if (value.kind != Value::Kind::kRow) continue;
-    const auto maximum = online_softmax ? SoftmaxMaximum(values, id) : std::nullopt;
-    if (!maximum) deepest = std::max(deepest, ++depth[id]);
+    const auto sum = online_softmax ? AsRescaledSum(values, id) : std::nullopt;
+    if (!sum) deepest = std::max(deepest, ++depth[id]);
     RowPass& pass = passes[{depth[id], LoopName(value.loops[0]), value.partial}];
-    if (maximum)
-      pass.rescaled_sums[*maximum] = id;
+    if (sum)
+      pass.rescaled_sums[sum->maximum].push_back(*sum);
     else
       pass.reductions.push_back(id);
   }

@@ -12,18 +12,24 @@ namespace warpsmith::fusion {
 
 constexpr int64_t kWarpSize = 32;
 
-// A row has a whole block, or a part of a warp.
+// A row has a part of a warp, a whole block, a cluster of blocks, or a part of a tile's block.
 struct RowThreads {
   int64_t per_row = 1;
-  int64_t rows = 1;  // Per block.
+  int64_t rows = 1;    // Per block.
+  int64_t blocks = 1;  // Per row. Several blocks form a thread block cluster.
+  bool tiled = false;  // Adjacent threads take adjacent rows, so strided rows load coalesced.
 
-  // Returns whether a warp holds several rows. The kernel then has the flag `active`, which is
-  // false in the threads beyond the last row.
-  [[nodiscard]] bool masked() const { return per_row > 1 && per_row < kWarpSize; }
+  [[nodiscard]] int64_t per_block() const { return per_row * rows / blocks; }
+  // Returns whether several rows share a warp's shuffles or a block's barriers. The kernel then has
+  // the flag `active`, which is false in the threads beyond the last row.
+  [[nodiscard]] bool masked() const { return per_row > 1 && (tiled || per_row < kWarpSize); }
   // Emits the constants kThreads and kThreadsPerRow, and the variables `lane` and `name`, which is
-  // the thread's row.
+  // the thread's row. A cluster or a tile also gets the function `row_reduce`.
   void Declare(KernelText& text, const Index& count, const std::string& name = "row") const;
   [[nodiscard]] LaunchSpec Launch(Program& program, const Index& count) const;
+  // Returns a call that reduces `value` over the threads of a row, which all get the result.
+  [[nodiscard]] std::string AllReduce(const std::string& reduction, Dtype dtype,
+                                      const std::string& value) const;
 };
 
 // Picks one of the thread counts that the device allows. `heuristic` is the default on a GPU.

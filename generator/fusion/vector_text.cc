@@ -174,8 +174,9 @@ void VectorText::BeginAt(const std::string& variable, const std::string& first) 
 }
 
 std::optional<std::vector<Index>> VectorText::Alignment(const Index& offset) const {
-  if (!width_ || !IsContiguous(text_->values(), offset, variable_)) return std::nullopt;
   std::vector<Index> strides;
+  if (cover_ == RowCover::kStrided && offset.Uses(variable_)) return strides;
+  if (!width_ || !IsContiguous(text_->values(), offset, variable_)) return std::nullopt;
   if (cover_ == RowCover::kMasked &&
       offset !=
           group_->Variable("row") * group_->extents.at(variable_) + group_->Variable(variable_))
@@ -203,7 +204,14 @@ const char* VectorText::Subscript(const Index& offset) const {
   return IsReversed(offset) ? "[kVec - 1 - e]" : "[e]";
 }
 
+Index VectorText::AtFirstElement(const Index& index) {
+  const std::string start = variable_ + "_start";
+  text_->Bind(start, first_);
+  return index.Substitute({{variable_, Index::Variable(start, group_->extents.at(variable_))}});
+}
+
 std::string VectorText::VectorOffset(const Index& offset) {
+  if (cover_ == RowCover::kStrided) return text_->Operand(AtFirstElement(offset));
   const bool reversed = IsReversed(offset);
   for (const Index& stride :
        Alignment(reversed ? 0 - offset - 1 : offset).value_or(std::vector<Index>{}))
@@ -312,11 +320,8 @@ void VectorText::EmitUniformBranch(ValueId id) {
   const std::string name = text_->Fresh("selected");
   text_->Line(fmt::format("vec<{}, kVec> {};", TypeName(branch.dtype), name));
   std::vector<Index> conditions;
-  const std::string start = variable_ + "_start";
-  text_->Bind(start, first_);
-  for (const Index& condition : branch.indices)
-    conditions.push_back(
-        condition.Substitute({{variable_, Index::Variable(start, group_->extents.at(variable_))}}));
+  conditions.reserve(branch.indices.size());
+  for (const Index& condition : branch.indices) conditions.push_back(AtFirstElement(condition));
   text_->Open(fmt::format("if ({})", text_->ConditionText(conditions)));
   for (const ValueId& side : branch.operands) {
     if (&side != branch.operands.data()) text_->Else();
@@ -393,7 +398,7 @@ void VectorText::EmitStore(const Store& store, const std::string& source) {
     return text_->Line(fmt::format("memcpy({0}, &{1}, sizeof({1}));", address, source));
   const std::string whole =
       fmt::format("{}({}, {});", streaming_ ? "store_cs" : "store_vec", address, source);
-  if (cover_ == RowCover::kExact) return text_->Line(whole);
+  if (cover_ != RowCover::kMasked) return text_->Line(whole);
   text_->Open(fmt::format("if ({0} >= 0 && {0} + kVec <= {1})", first_,
                           text_->IndexText(group_->extents.at(variable_))));
   text_->Line(whole);

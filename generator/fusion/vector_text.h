@@ -41,6 +41,7 @@ enum class RowCover : uint8_t {
   // The vectors are aligned, and the first and the last one reach into the neighboring rows. Only
   // accesses at row * length + col move as vectors.
   kMasked,
+  kStrided,  // A vector has one element, so an access with any stride moves as a vector.
 };
 
 class VectorText {
@@ -93,6 +94,8 @@ class VectorText {
   [[nodiscard]] bool MovesAsVector(const Index& offset) const;
   // Returns the subscript of element `e` in the vector of an offset.
   [[nodiscard]] const char* Subscript(const Index& offset) const;
+  // Returns the index for the current vector's first element.
+  Index AtFirstElement(const Index& index);
   // Returns the offset of the vector's lowest element, and adds its alignment to the condition.
   std::string VectorOffset(const Index& offset);
   std::string Address(NodeId node, const Index& offset);

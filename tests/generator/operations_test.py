@@ -173,12 +173,19 @@ def test_exhaustive_gpu_schedules(generate):
     assert_match_pytorch(generate, PROBLEMS, *GPU)
 
 
-@pytest.mark.parametrize("threads", ["per_row", "per_column"])
+@pytest.mark.parametrize("threads", ["per_row", "per_column", "per_tile"])
 def test_exhaustive_online_softmax(generate, threads):
-    scope = "rows" if threads == "per_row" else "columns"
+    scope = "columns" if threads == "per_column" else "rows"
     problems = [Problem(f"softmax_{i}", torch.float32, [case]) for i, case in enumerate(SOFTMAXES)]
     choices = (f"reduction0.threads={threads}", f"{scope}0.online_softmax=yes")
     assert_match_pytorch(generate, problems, *GPU, *(f"--choice={choice}" for choice in choices))
+
+
+def test_exhaustive_gpu_compares_all_bits_with_a_position(generate):
+    cases = parse("torch.arange(72) == ids[:, :1]")
+    problem = Problem("positions", torch.float32, cases)
+    problem.inputs["ids"][::2] += 1 << 32
+    assert_match_pytorch(generate, [problem], *GPU)
 
 
 def test_exhaustive_integer_division_never_traps(generate):

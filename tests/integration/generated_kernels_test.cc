@@ -3,10 +3,12 @@
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 
+#include <algorithm>
 #include <bit>
 #include <cmath>
 #include <cstdlib>
 #include <functional>
+#include <limits>
 #include <map>
 #include <regex>
 #include <string>
@@ -44,6 +46,14 @@ DeviceFacts SmallGpu() {
   return device;
 }
 
+// A GPU on which short rows already need a cluster.
+DeviceFacts GpuWithSmallBlocks() {
+  DeviceFacts device = LikeAnH200();
+  device.max_threads_per_block = 128;
+  device.max_shared_bytes = 8192;
+  return device;
+}
+
 // Keeps the 16 bits of a bfloat16.
 uint16_t UpperBits(double value) {
   return std::bit_cast<uint32_t>(static_cast<float>(value)) >> 16U;
@@ -63,21 +73,46 @@ void AddInput(TestLane& lane, const InputSpec& input, std::vector<double>& value
   lane.Input(input.name, input.dtype, bits);
 }
 
-void ExpectClose(const std::vector<float>& got, const std::vector<double>& expected,
-                 double tolerance) {
+void ExpectClose(const std::vector<float>& got, const std::vector<double>& expected) {
+  constexpr double kTolerance = 2e-4;
   double largest = 0;
   for (const double value : expected) largest = std::max(largest, std::abs(value));
   for (size_t i = 0; i < expected.size(); ++i)
-    ASSERT_NEAR(got.at(i), expected[i], tolerance * largest) << "at element " << i;
+    ASSERT_NEAR(got.at(i), expected[i], kTolerance * largest) << "at element " << i;
 }
 
+// The host device has no clusters, and runs blocks in sequence. This keeps each block's partial
+// results in static memory instead, and repeats the launch, which completes one more reduction.
+std::string WithEmulatedClusters(std::string source) {
+  if (source.find("cluster: ") == std::string::npos) return source;
+  std::string repeated = "$1$2";
+  for (size_t at = 0; (at = source.find("= row_reduce(", at + 1)) != std::string::npos;)
+    repeated += "$1$2";
+  for (const auto& [gpu, host] : std::map<std::string, std::string>{
+           {"(  - kernel: .*\n(?:    .*\n){3})    cluster: .*\n(.*\n)", repeated},
+           {"#include <cooperative_groups.h>|auto cluster = .*", ""},
+           {"__shared__ T partial;", "static T all[512]; T& partial = all[blockIdx.x];"},
+           {R"(cluster\.sync)", "__syncthreads"},
+           {R"(cluster\.map_shared_rank\(&partial,)",
+            "(&partial - blockIdx.x % (kThreadsPerRow / kThreads) +"}})
+    source = std::regex_replace(source, std::regex(gpu), host);
+  return source;
+}
+
+struct Comparison {
+  std::function<Tensors(const Graph&, const Dims&)> inputs =
+      [](const Graph& graph, const Dims& dims) { return RandomInputs(graph, dims, 1); };
+  std::function<void(const std::vector<float>&, const std::vector<double>&)> expect = ExpectClose;
+};
+
 // The problem's inputs are float32 or bfloat16, and its outputs are float32.
-void ExpectCorrect(const TestProblem& problem, const std::string& source, double tolerance = 2e-4) {
+void ExpectCorrect(const TestProblem& problem, const std::string& source,
+                   const Comparison& comparison = {}) {
   SCOPED_TRACE(ToString(problem.graph) + source);
-  const CompiledCandidate compiled = MustCompile(source);
+  const CompiledCandidate compiled = MustCompile(WithEmulatedClusters(source));
   if (compiled.binary.empty()) return;
   for (const Case& listed : problem.task.host_cases) {
-    Tensors inputs = RandomInputs(problem.graph, listed.dims, 1);
+    Tensors inputs = comparison.inputs(problem.graph, listed.dims);
     TestLane lane;
     // A coalesced kernel is written for the vector loop, which measurements use.
     if (source.find("namespace coalesced") != std::string::npos) lane.Vectorized();
@@ -92,7 +127,7 @@ void ExpectCorrect(const TestProblem& problem, const std::string& source, double
     EXPECT_EQ(lane.Damage(), std::nullopt);
     for (const auto& [name, values] : *expected) {
       SCOPED_TRACE(fmt::format("output {} with c = {}", name, listed.dims.at("c")));
-      ExpectClose(lane.Floats(name), values, tolerance);
+      comparison.expect(lane.Floats(name), values);
     }
   }
 }
@@ -143,6 +178,155 @@ TEST(GeneratedKernels, RandomGraphsWithOddWidthsAreCorrect) {
                                           {{"a", 3}, {"b", host ? 7 : 3}, {"c", host ? 21 : 259}});
     ExpectCorrect(problem, SourceWith(problem, host ? HostFacts() : SmallGpu(),
                                       seed % 2 == 0 ? Choices() : RandomChoices(seed)));
+  }
+}
+
+// Checks random schedules in which every decision that offers `value` takes it. Most random graphs
+// have no such decision, so this skips those whose source lacks `text`.
+void ExpectCorrectWhereOffered(const DeviceFacts& device, const Dims& train,
+                               const std::string& parameter, const std::string& value,
+                               const std::string& text) {
+  uint64_t seed = Setting("WARPSMITH_GENERATOR_FIRST_SEED", 0);
+  const uint64_t wanted = Setting("WARPSMITH_GENERATOR_SEEDS", 24) / 6;
+  uint64_t found = 0;
+  for (const uint64_t end = seed + 50 * wanted; found < wanted && seed < end; ++seed) {
+    SCOPED_TRACE(fmt::format("seed {}", seed));
+    const TestProblem problem = ProblemOf(RandomProblem(seed).graph, train);
+    Random random(seed, 3);
+    const auto choose = [&](const Decision& decision) -> size_t {
+      const auto offered = std::ranges::find(decision.values, value);
+      if (decision.name.ends_with(parameter) && offered != decision.values.end())
+        return static_cast<size_t>(offered - decision.values.begin());
+      // Another method could give the emulation of clusters too many rows.
+      return decision.name.starts_with("reduction") ? decision.heuristic
+                                                    : random.Below(decision.values.size());
+    };
+    const std::string source = SourceWith(problem, device, Choices(choose));
+    if (source.find(text) == std::string::npos) continue;
+    ExpectCorrect(problem, source);
+    if (found++ % 4 == 0) ExpectLaunchableOnAGpu(problem, source, "sm_90a");
+  }
+  EXPECT_EQ(found, wanted);
+}
+
+TEST(GeneratedKernels, RandomGraphsAreCorrectInTilesOfStridedRows) {
+  ExpectCorrectWhereOffered(SmallGpu(), {{"a", 19}, {"b", 21}, {"c", 12}}, ".threads", "per_tile",
+                            "lie kRows apart");
+}
+
+TEST(GeneratedKernels, RandomGraphsAreCorrectInClusters) {
+  ExpectCorrectWhereOffered(GpuWithSmallBlocks(), {{"a", 2}, {"b", 4}, {"c", 520}},
+                            ".blocks_per_row", "4", "cluster: 4");
+}
+
+// Returns a matrix's maximum, softmax, log_softmax and logsumexp as PyTorch decomposes them.
+Graph SoftmaxFamily(size_t axis) {
+  Graph graph;
+  Shape shape = {Index::Dimension("b"), Index::Dimension("c")};
+  if (axis == 0) std::swap(shape[0], shape[1]);
+  const auto apply = [&](const char* name, const std::vector<NodeId>& operands) {
+    return graph.Pointwise(name, operands);
+  };
+  const auto expand = [&](NodeId id) { return graph.View(id, shape, {Axis(shape, 1 - axis)}); };
+  const auto constant = [&](double value) {
+    return graph.Constant(value, Dtype::kFloat32, {shape[1 - axis]});
+  };
+  const NodeId x = graph.Input("x", Dtype::kFloat32, shape);
+  const auto less = [&](NodeId shift) { return apply("sub", {x, expand(shift)}); };
+  const auto sum = [&](NodeId shift) {
+    return graph.Reduce("sum", apply("exp", {less(shift)}), {axis});
+  };
+  const NodeId maximum = graph.Reduce("max", x, {axis});
+  const NodeId is_infinite = apply("eq", {apply("abs", {maximum}), constant(INFINITY)});
+  const NodeId finite = apply("where", {is_infinite, constant(0), maximum});
+  graph.AddOutput("maximum", maximum);
+  graph.AddOutput("logsumexp", apply("add", {apply("log", {sum(finite)}), finite}));
+  graph.AddOutput("softmax", apply("div", {apply("exp", {less(maximum)}), expand(sum(maximum))}));
+  graph.AddOutput("log_softmax",
+                  apply("sub", {less(maximum), expand(apply("log", {sum(maximum)}))}));
+  return graph;
+}
+
+constexpr int64_t kSpecialRows = 16;
+
+// Returns element `col` of a row that tests an online softmax. `usual` is in [-1, 1).
+float SpecialElement(int64_t row, int64_t col, int64_t length, float usual) {
+  constexpr float kLargest = std::numeric_limits<float>::max();
+  const bool first = col == 0;
+  const bool last = col + 1 == length;
+  switch (row) {
+    case 0: return col < length - 3 ? -INFINITY : usual;
+    case 1: return -INFINITY;
+    case 2: return col == length / 2 ? INFINITY : usual;
+    case 3: return first ? NAN : (last ? INFINITY : usual);
+    case 4: return first ? INFINITY : (last ? NAN : usual);
+    case 5: return last ? NAN : -INFINITY;
+    case 6: return NAN;
+    case 7: return INFINITY;
+    case 8: return 1e5F + 4 * usual;
+    case 9: return -1e5F + 4 * usual;
+    case 10: return static_cast<float>(col) / 64;
+    case 11: return last ? kLargest : usual;
+    case 12: return -kLargest;
+    case 13: return first ? NAN : usual;
+    case 14: return first ? usual : -INFINITY;
+    default: return usual;
+  }
+}
+
+Comparison OnSpecialRows(size_t axis) {
+  const auto inputs = [axis](const Graph& graph, const Dims& dims) {
+    Tensors tensors = RandomInputs(graph, dims, 1);
+    const int64_t rows = dims.at("b");
+    const int64_t length = dims.at("c");
+    for (int64_t at = 0; double& x : tensors.at("x")) {
+      x = SpecialElement(axis == 1 ? at / length : at % rows, axis == 1 ? at % length : at / rows,
+                         length, static_cast<float>(x));
+      ++at;
+    }
+    return tensors;
+  };
+  const auto expect = [](const std::vector<float>& got, const std::vector<double>& expected) {
+    for (size_t i = 0; i < expected.size(); ++i)
+      ASSERT_THAT(double{got.at(i)},
+                  ::testing::NanSensitiveDoubleNear(
+                      expected[i], std::isfinite(expected[i]) ? 5e-6 * std::abs(expected[i]) : 0))
+          << "at element " << i;
+  };
+  return {inputs, expect};
+}
+
+TEST(GeneratedKernels, EverySoftmaxScheduleKeepsInfinitiesNansAndLargeOffsets) {
+  struct Form {
+    size_t axis;
+    int64_t length;
+    std::map<std::string, std::string> preferred;
+    const char* text;
+  };
+  for (Form form : std::vector<Form>{
+           {1, 1000, {{"rows0.cache", "none"}}, "terms[e] ="},
+           {1, 1001, {{"rows0.cache", "shared"}, {"rows0.threads_per_row", "64"}}, "col + shift"},
+           {1,
+            1000,
+            {{"rows0.keep_powers", "yes"}, {"rows0.online_softmax", "no"}},
+            "computed_cache"},
+           {1, 3000, {}, "cluster: "},
+           {1, 3001, {}, "cluster: "},
+           {0, 100, {}, "lie kRows apart"},
+           {0,
+            100,
+            {{"reduction0.threads", "per_column"}, {"columns0.vector", "4"}},
+            "row_max[e]"}}) {
+    const bool online =
+        form.preferred.try_emplace("rows0.online_softmax", "yes").first->second == "yes";
+    const TestProblem problem =
+        ProblemOf(SoftmaxFamily(form.axis), {{"a", 1}, {"b", kSpecialRows}, {"c", form.length}});
+    DeviceFacts device = form.length < 3000 ? SmallGpu() : GpuWithSmallBlocks();
+    device.sm_count = 1;  // A larger device would split the reductions of so few rows.
+    const std::string source = SourceWith(problem, device, Choices(form.preferred));
+    EXPECT_THAT(source, HasSubstr(form.text));
+    EXPECT_EQ(source.find("earlier_max") != std::string::npos, online);
+    ExpectCorrect(problem, source, OnSpecialRows(form.axis));
   }
 }
 
@@ -256,6 +440,35 @@ TEST(GeneratedKernels, RowsOfAnOddWidthMoveInVectors) {
     EXPECT_THAT(source, HasSubstr(host ? "memcpy(" : "load_vec<kVec>(x + "));
     ExpectCorrect(problem, source);
     if (cache == "registers") ExpectLaunchableOnAGpu(problem, source, "sm_90a");
+  }
+}
+
+TEST(GeneratedKernels, IntegerKeysKeepTheOrderOfTiesZerosInfinitiesAndNans) {
+  Graph graph;
+  const Shape shape = {Index::Dimension("b"), Index::Dimension("c")};
+  const NodeId x = graph.Input("x", Dtype::kFloat32, shape);
+  const auto whole = [&](double scale) {
+    const NodeId factor = graph.Constant(scale, Dtype::kFloat32, shape);
+    return graph.Pointwise("trunc", {graph.Pointwise("mul", {x, factor})});
+  };
+  // The first has both zeros and a few ones. The second has NaNs, and the third has infinities.
+  const std::vector<NodeId> operands = {whole(1.05), graph.Pointwise("div", {whole(32), whole(16)}),
+                                        graph.Pointwise("div", {x, whole(1.05)})};
+  for (const NodeId operand : operands)
+    for (const bool largest : {true, false})
+      graph.AddOutput(
+          fmt::format("y{}", graph.outputs().size()),
+          graph.Cast(graph.TopK(operand, 1, largest ? 32 : 9, largest), Dtype::kFloat32));
+  const TestProblem problem = ProblemOf(graph, {{"a", 1}, {"b", 6}, {"c", 328}});
+  for (const std::string threads : {"1", "32", "64"}) {
+    const auto chooser = [&](const Decision& decision) {
+      if (!decision.name.ends_with(".threads_per_row")) return decision.heuristic;
+      return static_cast<size_t>(std::ranges::find(decision.values, threads) -
+                                 decision.values.begin());
+    };
+    const std::string source = SourceWith(problem, SmallGpu(), Choices(chooser));
+    EXPECT_THAT(source, HasSubstr(threads == "32" ? "__reduce_max_sync" : "key > best[slot]"));
+    ExpectCorrect(problem, source);
   }
 }
 
