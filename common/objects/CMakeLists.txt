@@ -1,6 +1,7 @@
 set(WARPSMITH_OPTIMIZATION -Og)
 
-warpsmith_library(objects SRCS backup_pins.cc object_store.cc prefix_owner.cc stored_checkpoints.cc DEPS model runtime)
+warpsmith_library(objects SRCS backup_pins.cc cluster_names.cc object_store.cc prefix_owner.cc stored_checkpoints.cc DEPS model runtime)
+warpsmith_test(objects_test SRCS cluster_names_test.cc DEPS objects)
 
 # Apache Arrow provides S3 and Parquet. Its C++ libraries come from the pyarrow wheel, as libtorch comes from PyTorch's.
 set(arrow ${WARPSMITH_SITE_PACKAGES}/pyarrow)

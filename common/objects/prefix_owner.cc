@@ -2,28 +2,29 @@
 
 #include <fmt/format.h>
 
+#include "common/objects/cluster_names.h"
 #include "common/objects/stored_checkpoints.h"
 
 namespace warpsmith {
 namespace {
 
-constexpr size_t kClusterNameDigits = 12;
+Result<std::set<std::string>> OwnersIn(const ObjectStore& objects,
+                                       std::initializer_list<const char*> folders) {
+  std::set<std::string> owners;
+  for (const char* folder : folders) {
+    ASSIGN_OR_RETURN(const auto names, objects.List(folder));
+    for (const std::string& name : names)
+      if (const auto cluster = ClusterOfObject(name)) owners.insert(*cluster);
+  }
+  return owners;
+}
 
 Result<std::set<std::string>> MarkedOwners(const ObjectStore& objects) {
-  ASSIGN_OR_RETURN(const auto names, objects.List("cluster"));
-  return std::set<std::string>(names.begin(), names.end());
+  return OwnersIn(objects, {"cluster"});
 }
 
 Result<std::set<std::string>> UnmarkedOwners(const ObjectStore& objects) {
-  std::set<std::string> owners;
-  for (const char* folder : {"backups", "episodes"}) {
-    ASSIGN_OR_RETURN(const auto names, objects.List(folder));
-    for (const std::string& name : names)
-      if (name.find_first_not_of("0123456789abcdef") == kClusterNameDigits &&
-          name[kClusterNameDigits] == '-')
-        owners.insert(name.substr(0, kClusterNameDigits));
-  }
-  return owners;
+  return OwnersIn(objects, {"backups", "episodes"});
 }
 
 tl::unexpected<Error> ForeignPrefix(const ObjectStore& objects,

@@ -4,7 +4,7 @@ warpsmith_library(coordinator_store
        sqlite.cc sqlite_archive.cc sqlite_blobs.cc sqlite_deletion.cc sqlite_histories.cc sqlite_leaderboard.cc sqlite_lists.cc sqlite_outgoing.cc
        sqlite_queries.cc sqlite_records.cc sqlite_runs.cc sqlite_samples.cc sqlite_scores.cc sqlite_store.cc step_pruner.cc sqlite_task_packs.cc
        sqlite_validations.cc store_care.cc store_identity.cc store_transfer.cc tenant_usage.cc
-  DEPS coordinator_core packs runtime wire fmt::fmt PkgConfig::libpq PkgConfig::sqlite3)
+  DEPS coordinator_core objects packs runtime wire fmt::fmt PkgConfig::libpq PkgConfig::sqlite3)
 unset(WARPSMITH_OPTIMIZATION)
 warpsmith_test(coordinator_store_test THREADED
   SRCS file_system_test.cc postgres_store_test.cc sqlite_deletion_test.cc sqlite_listings_test.cc sqlite_lists_test.cc sqlite_runs_test.cc sqlite_samples_test.cc sqlite_missing_file_test.cc sqlite_store_test.cc sqlite_test.cc

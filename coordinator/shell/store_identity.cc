@@ -8,9 +8,10 @@
 #include <algorithm>
 #include <chrono>
 #include <limits>
-#include <sstream>
 
+#include "common/base/parse.h"
 #include "common/base/random.h"
+#include "common/objects/cluster_names.h"
 #include "common/runtime/files.h"
 
 namespace warpsmith {
@@ -32,19 +33,18 @@ std::filesystem::path PathIn(const std::filesystem::path& directory) {
 }  // namespace
 
 Result<std::optional<StoreIdentity>> ReadStoreIdentity(const std::filesystem::path& directory) {
-  const auto text = ReadFile(PathIn(directory), 4096);
-  if (!text && text.error().code == ErrorCode::kNotFound) return std::nullopt;
-  if (!text) return tl::unexpected(text.error());
-  StoreIdentity identity;
-  std::istringstream words(*text);
-  if (words >> identity.cluster >> identity.epoch) {
-    // Earlier releases wrote none.
-    words >> identity.highest.run >> identity.highest.job >> identity.highest.learner;
-    return identity;
-  }
-  return Fail(ErrorCode::kCorrupt, PathIn(directory).string() +
-                                       " is damaged: remove it if store.sqlite beside it is the "
-                                       "right one");
+  constexpr const char* kRemedy = "remove it if the coordinator's store is the right one";
+  const auto words = ReadIdentityWords(PathIn(directory), kRemedy);
+  if (!words && words.error().code == ErrorCode::kNotFound) return std::nullopt;
+  if (!words) return tl::unexpected(words.error());
+  std::vector<uint64_t> numbers;
+  for (size_t i = 1; i < words->size(); ++i)
+    if (const auto number = ParseWhole<uint64_t>((*words)[i])) numbers.push_back(*number);
+  if (numbers.empty() || numbers.size() + 1 != words->size())
+    return Fail(ErrorCode::kCorrupt, PathIn(directory).string() + " is damaged: " + kRemedy);
+  numbers.resize(4);  // Earlier releases wrote only the epoch.
+  return StoreIdentity{
+      words->front(), numbers[0], {.run = numbers[1], .job = numbers[2], .learner = numbers[3]}};
 }
 
 Status WriteStoreIdentity(const std::filesystem::path& directory, const StoreIdentity& identity) {

@@ -1,10 +1,8 @@
 #include "coordinator/shell/store_uploads.h"
 
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include <chrono>
-#include <ctime>
 #include <fstream>
 #include <map>
 #include <utility>
@@ -12,6 +10,7 @@
 #include "common/model/outcome.h"
 #include "common/model/validation.h"
 #include "common/objects/backup_pins.h"
+#include "common/objects/cluster_names.h"
 #include "common/objects/prefix_owner.h"
 #include "common/runtime/files.h"
 #include "common/runtime/log.h"
@@ -63,19 +62,6 @@ Json ArchivedEpisode(const Row& row, const std::string& tenant, Steps steps) {
   }
   episode["steps"] = JsonLine(ToJson(steps));
   return episode;
-}
-
-std::string BackupName(const std::string& cluster, std::chrono::system_clock::time_point time) {
-  return fmt::format("{}-{:%Y%m%dT%H%M%SZ}.sqlite", cluster,
-                     fmt::gmtime(std::chrono::system_clock::to_time_t(time)));
-}
-
-// Returns 0 if BackupName has not made the name.
-int64_t BackupTimeMs(const std::string& name) {
-  std::tm time{};
-  if (strptime(name.substr(name.rfind('-') + 1).c_str(), "%Y%m%dT%H%M%SZ", &time) == nullptr)
-    return 0;
-  return int64_t{timegm(&time)} * 1000;
 }
 
 }  // namespace
@@ -157,25 +143,27 @@ Status StoreUploads::ArchivePart(const ObjectStore& objects) {
 // The stored backups' names hold the schedule, so it survives a restart or a takeover.
 Status StoreUploads::BackUpIfDue(const ObjectStore& objects) {
   const auto now = std::chrono::system_clock::now();
-  const std::string outdated = BackupName(
+  const std::string outdated = ScheduledBackupName(
       options_.cluster,
       now - std::chrono::duration_cast<std::chrono::system_clock::duration>(options_.backup_every));
   if (newest_backup_ > outdated) return {};
   RETURN_IF_ERROR(ClaimPrefix(objects, options_.cluster, options_.last_learner));
   ASSIGN_OR_RETURN(std::vector<std::string> names, objects.List("backups"));
-  std::erase_if(names, [&](const auto& name) { return !name.starts_with(options_.cluster + "-"); });
-  if (!names.empty()) newest_backup_ms_ = BackupTimeMs(names.back());
+  std::erase_if(names, [&](const auto& name) {
+    return ClusterOfObject(name) != options_.cluster || !ScheduledBackupTimeMs(name);
+  });
+  if (!names.empty()) newest_backup_ms_ = ScheduledBackupTimeMs(names.back()).value_or(0);
   if (names.empty() || names.back() <= outdated) {
     ASSIGN_OR_RETURN(const TempDirectory scratch, TempDirectory::Make("backup"));
     RETURN_IF_ERROR(RemovePinsExcept(objects, names));  // A failed attempt may have left some.
-    names.push_back(BackupName(options_.cluster, now));
+    names.push_back(ScheduledBackupName(options_.cluster, now));
     RETURN_IF_ERROR(PinNewestCheckpoints(objects, names.back()));
     RETURN_IF_ERROR(BackUpStore(options_.location, scratch.path() / names.back()));
     RETURN_IF_ERROR(objects.Put(scratch.path() / names.back(), "backups/" + names.back()));
     LogInfo("backup_uploaded", {{"object", "backups/" + names.back()}});
   }
   newest_backup_ = names.back();
-  newest_backup_ms_ = BackupTimeMs(newest_backup_);
+  newest_backup_ms_ = ScheduledBackupTimeMs(newest_backup_).value_or(0);
   const auto expired = names.size() - std::min(names.size(), options_.keep_backups);
   const std::vector<std::string> kept(names.begin() + static_cast<ptrdiff_t>(expired), names.end());
   names.resize(expired);

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <utility>
 
+#include "common/objects/cluster_names.h"
 #include "common/runtime/files.h"
 #include "common/wire/codec.h"
 #include "learner/shell/restored_checkpoints.h"
@@ -14,15 +15,23 @@ namespace {
 constexpr const char* kBindingFile = "cluster.identity";
 constexpr Duration kAskClusterAgain = std::chrono::milliseconds(250);
 
-std::string ReadBinding(const std::filesystem::path& directory) {
-  const std::string text = ReadFile(directory / kBindingFile, 4096).value_or("");
-  return text.substr(0, text.find('\n'));
+Result<std::string> ReadBinding(const std::filesystem::path& directory) {
+  const std::filesystem::path file = directory / kBindingFile;
+  constexpr const char* kRemedy =
+      "remove it if the checkpoints beside it are those of the coordinator's cluster";
+  const auto words = ReadIdentityWords(file, kRemedy);
+  if (!words && words.error().code == ErrorCode::kNotFound) return "";
+  if (!words) return tl::unexpected(words.error());
+  if (words->size() > 1)
+    return Fail(ErrorCode::kCorrupt, file.string() + " holds more than a name: " + kRemedy);
+  return words->front();
 }
 
 }  // namespace
 
-std::string BoundCluster(const std::filesystem::path& directory) {
-  return RunsOnDisk(directory).empty() ? "" : ReadBinding(directory);
+Result<std::string> BoundCluster(const std::filesystem::path& directory) {
+  if (RunsOnDisk(directory).empty()) return "";
+  return ReadBinding(directory);
 }
 
 Status BindToCluster(const std::filesystem::path& directory, const std::string& cluster) {

@@ -14,8 +14,8 @@
 namespace warpsmith {
 
 // Returns an empty name if the directory has no run's folder, or if release 0.6 wrote it. Such a
-// directory may join any cluster.
-[[nodiscard]] std::string BoundCluster(const std::filesystem::path& directory);
+// directory may join any cluster. Fails if the file is damaged or unreadable.
+[[nodiscard]] Result<std::string> BoundCluster(const std::filesystem::path& directory);
 [[nodiscard]] Status BindToCluster(const std::filesystem::path& directory,
                                    const std::string& cluster);
 

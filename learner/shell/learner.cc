@@ -313,7 +313,11 @@ void Learner::Register() {
       .validates = true,
       .transfers_files = options_.transfers != nullptr,
       .awaits_groups = true,
-      .cluster = options_.cluster.empty() ? BoundCluster(options_.directory) : options_.cluster};
+      .cluster = options_.cluster};
+  // The process has checked the file at its start, so a damaged one is newer than that.
+  if (registration.cluster.empty())
+    registration.cluster =
+        BoundCluster(options_.directory).value_or(welcome_ ? welcome_->cluster : "");
   for (const auto& [id, run] : runs_) {
     if (!run->intake) continue;
     std::erase_if(registration.runs, [own = id](const auto& state) { return state.run == own; });

@@ -26,14 +26,13 @@ constexpr Duration kTurn = std::chrono::milliseconds(20);
 // Several times what a worker asks for at once.
 constexpr BacklogLimits kChunksUnsent{.of_one = 32 << 20};
 
-Result<ClusterFacts> AwaitClusterFacts(const LearnerConfig& config,
+Result<ClusterFacts> AwaitClusterFacts(const LearnerConfig& config, const std::string& cluster,
                                        const std::optional<ClientKeys>& keys,
                                        const StopSignals& signals) {
   ASSIGN_OR_RETURN(const auto transport,
                    DealerTransport::Connect(config.coordinator, MakeRoutingId("learner"), keys));
   LogInfo("asking_for_cluster", {{"coordinator", config.coordinator}});
-  return AskForClusterFacts(*transport, BoundCluster(config.directory),
-                            [&] { return !signals.requested(); });
+  return AskForClusterFacts(*transport, cluster, [&] { return !signals.requested(); });
 }
 
 }  // namespace
@@ -104,6 +103,7 @@ Status RunLearnerProcess(const LearnerConfig& config, StopSignals& signals,
                          MakeTrainer make_trainer) {
   RETURN_IF_ERROR(MakeDirectories(config.directory));
   ASSIGN_OR_RETURN(const UniqueFd lock, LockDirectory(config.directory, "learner"));
+  ASSIGN_OR_RETURN(const std::string bound_cluster, BoundCluster(config.directory));
   ASSIGN_OR_RETURN(const auto server, MetricsServer::Start(config.metrics, "learner"));
   ASSIGN_OR_RETURN(const auto keyring, OpenKeyring(config.keys, Role::kLearner));
   std::optional<ServerKeys> to_workers;
@@ -117,7 +117,7 @@ Status RunLearnerProcess(const LearnerConfig& config, StopSignals& signals,
   FetchRun fetch;
   if (!config.object_store.empty()) {
     ASSIGN_OR_RETURN(ObjectStore objects, ObjectStore::Open(config.object_store));
-    ASSIGN_OR_RETURN(facts, AwaitClusterFacts(config, to_coordinator, signals));
+    ASSIGN_OR_RETURN(facts, AwaitClusterFacts(config, bound_cluster, to_coordinator, signals));
     if (signals.requested()) return {};
     RETURN_IF_ERROR(BindToCluster(config.directory, facts.cluster));
     mirror.emplace(config.directory, std::move(objects), facts);

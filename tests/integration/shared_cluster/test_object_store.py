@@ -173,3 +173,34 @@ def test_an_unmarked_prefix_of_release_0_6_is_not_taken_by_a_new_cluster(server,
             lab.start_all("coordinator")
             await_("both warnings", lambda: lab.log("coordinator").count("another cluster") > 1)
         assert object_names(server, f"unmarked-{prefix}") == [name]
+
+
+def test_stray_objects_neither_stop_backups_nor_are_deleted_or_restored(server, tmp_path):
+    url = "s3://kernels/stray"
+    with Lab(tmp_path, coordinator=f"object_store = '{url}'\nkeep_backups = 1\n") as lab:
+        lab.start_all("coordinator")
+        lab.kill("coordinator")
+        cluster = (tmp_path / "coordinator/store.identity").read_text().split()[0]
+        copies = ("20200101T000000Z (1).sqlite", "before-upgrade.sqlite")
+        stray = {"cluster/.DS_Store", *(f"backups/{cluster}-{name}" for name in copies)}
+        expired = f"backups/{cluster}-20200101T000000Z.sqlite"
+        for name in (*stray, expired):
+            server.files.open_output_stream(f"kernels/stray/{name}").close()
+        lab.start(BIN, "coordinator", flags=["--backup-every-s=3600"])
+        await_("the old backup's deletion", lambda: expired not in object_names(server, "stray"))
+        backup = re.search(r"backup_uploaded object=(\S+)", lab.log("coordinator"))[1]
+    assert stray < set(object_names(server, "stray"))
+    restore = [BIN / "warpsmith", "restore", url, "--directory", tmp_path / "new"]
+    assert subprocess.check_output(restore, text=True).startswith(f"{url}/{backup} is the store")
+
+
+def test_a_learner_with_runs_and_a_damaged_identity_file_joins_no_cluster(tmp_path):
+    identity = tmp_path / "learner/cluster.identity"
+    (tmp_path / "learner/run-1").mkdir(parents=True)
+    identity.write_text("")
+    with Lab(tmp_path) as lab:
+        lab.start_all("coordinator", "learner")
+        learner = lab.processes["learner"]
+        await_("the learner", lambda: learner.poll() or "registered" in lab.log("learner"))
+        assert "cluster.identity is empty: remove it if" in lab.log("learner")
+    assert identity.read_text() == ""

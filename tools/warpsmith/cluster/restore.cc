@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "common/model/run_history.h"
+#include "common/objects/cluster_names.h"
 #include "common/objects/prefix_owner.h"
 #include "common/runtime/files.h"
 #include "coordinator/shell/sqlite_histories.h"
@@ -32,8 +33,9 @@ struct BackupSource {
 Result<std::string> NewestScheduledBackup(const ObjectStore& objects) {
   ASSIGN_OR_RETURN(const auto owners, OwnersOfPrefix(objects));
   ASSIGN_OR_RETURN(auto names, objects.List("backups"));
-  std::erase_if(names,
-                [&](const auto& name) { return !owners.contains(name.substr(0, name.find('-'))); });
+  std::erase_if(names, [&](const auto& name) {
+    return !ScheduledBackupTimeMs(name) || !owners.contains(ClusterOfObject(name).value_or(""));
+  });
   if (names.empty())
     return Fail(ErrorCode::kNotFound,
                 objects.url() + " is neither a backup nor a prefix with scheduled backups");
