@@ -11,7 +11,7 @@ add_dependencies(warpsmith-gateway python_package warpsmith_python_sandbox)
 file(GLOB_RECURSE suites CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}/suites
      ${PROJECT_SOURCE_DIR}/suites/*.yaml ${PROJECT_SOURCE_DIR}/suites/*.cu ${PROJECT_SOURCE_DIR}/suites/pretrained/*)
 list(REMOVE_DUPLICATES suites)
-list(FILTER suites EXCLUDE REGEX "^exploits/")
+list(FILTER suites EXCLUDE REGEX "^(exploits|tutorial)/")
 set(installed)
 foreach(file IN LISTS suites)
   set(copy ${PROJECT_BINARY_DIR}/share/warpsmith/suites/${file})

@@ -172,6 +172,13 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
     COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/manual_examples_test.py
             $<TARGET_FILE:warpsmith> --slow README.md)
   set_tests_properties(Manual.SlowReadmeExamplesRun PROPERTIES LABELS "integration,full" TIMEOUT 1200 ${cache})
+  set(tutorial_test ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/tutorial_test.py $<TARGET_FILE:warpsmith>)
+  add_test(NAME Tutorial.FirstThreeStepsRun COMMAND ${tutorial_test} Quick)
+  set_tests_properties(Tutorial.FirstThreeStepsRun PROPERTIES LABELS integration TIMEOUT 1200 ${cache})
+  # This test keeps the user's cache, which holds the downloaded model.
+  add_test(NAME Tutorial.TrainsAModel COMMAND ${tutorial_test} Training)
+  set_tests_properties(Tutorial.TrainsAModel PROPERTIES
+    LABELS "integration,full" TIMEOUT 3600 RUN_SERIAL TRUE SKIP_REGULAR_EXPRESSION "skipped=1")
 endif()
 
 # From a learner's files to a policy's tensors.

@@ -6,7 +6,7 @@
 A block that names a file is saved, and a block that starts with `# Needs` is skipped. Shell blocks
 must exit with status 0, or with the status in a comment such as `# exit status 1`. `warpsmith up`
 runs in the background until the next such block. A page's Python blocks run as one script.
-With --slow, the blocks that need only a few minutes run too.
+With --slow, the blocks that need only a few minutes run too. tutorial_test.py runs the tutorial.
 """
 
 import functools
@@ -25,6 +25,7 @@ sys.path[:0] = [str(HERE.parent / "support"), str(HERE / "served_model")]
 from scripted_server import ScriptedServer  # noqa: E402
 
 import manual  # noqa: E402
+import tutorial  # noqa: E402
 from processes import await_, die_with_parent  # noqa: E402
 
 TIMEOUT_S = 600  # This only guards against hangs.
@@ -153,6 +154,8 @@ def main() -> None:
             for page in ["README.md", *pages]:
                 began = time.monotonic()
                 check_mentions(reader, page)
+                if page == tutorial.PAGE:
+                    continue
                 output = reader.follow(page, slow)
                 if page == "README.md":
                     check_readme(output)

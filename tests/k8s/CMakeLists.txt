@@ -26,5 +26,10 @@ set_tests_properties(Chart.LosesNothingOnACluster PROPERTIES LABELS full TIMEOUT
   ENVIRONMENT_MODIFICATION "PATH=path_list_append:${WARPSMITH_VENV}/bin;PATH=path_list_prepend:${PROJECT_BINARY_DIR}/bin")
 
 add_test(NAME Chart.RunsTheMainJob COMMAND ${tests}/kubernetes/main_job --bin ${PROJECT_BINARY_DIR}/bin)
-set_tests_properties(Chart.RunsTheMainJob PROPERTIES LABELS full TIMEOUT 7200 SKIP_RETURN_CODE 77 RUN_SERIAL TRUE
+add_test(NAME Chart.SurvivesItsOperator COMMAND ${tests}/kubernetes/operations --bin ${PROJECT_BINARY_DIR}/bin)
+set_tests_properties(Chart.RunsTheMainJob Chart.SurvivesItsOperator PROPERTIES LABELS full TIMEOUT 7200 SKIP_RETURN_CODE 77 RUN_SERIAL TRUE
   ENVIRONMENT_MODIFICATION "${chart_environment}")
+
+add_test(NAME Tutorial.TrainsOnACluster COMMAND ${chart_pytest} -rs ${tests}/k8s/test_tutorial.py)
+set_tests_properties(Tutorial.TrainsOnACluster PROPERTIES LABELS full TIMEOUT 3600 RUN_SERIAL TRUE
+  SKIP_REGULAR_EXPRESSION "1 skipped" ENVIRONMENT_MODIFICATION "${chart_environment}")
