@@ -78,7 +78,6 @@ def test_a_workspaces_kernel_goes_back_into_the_module(tmp_path, run):
     (tmp_path / "problem.py").write_text(PROBLEM)
     optimize = [WARPSMITH, "optimize", "problem.py", "--device=host", "--no-compile", "--json"]
     is_kept = json.loads(run(*optimize, "--evaluations=1"))["uses_kernel"]
-    generated = (tmp_path / "optimized/kernel.cu").read_text()
     run(WARPSMITH, "workspace", "optimized", "work", "--device=host")
     (tmp_path / "work/kernel.cu").write_text(KERNEL)
     assert f"It beats the module's {'kernel' if is_kept else 'eager code'}." in run("work/measure")
@@ -89,8 +88,10 @@ def test_a_workspaces_kernel_goes_back_into_the_module(tmp_path, run):
     assert run(sys.executable, "-c", USE).split() == ["True", "True"]
 
     run(WARPSMITH, "workspace", "optimized", "next", "--device=host")
-    (tmp_path / "next/generated.cu").write_text(generated)
-    assert "over the module's kernel. It is slower." in run("next/measure", "next/generated.cu")
+    delay = "for (int k = 0; k < 20; ++k) y = sinf(asinf(y));\n  out[i] = y"
+    slow = KERNEL.replace("out[i] = tanhf(x[i]) / 2", "float y = tanhf(x[i]) / 2;\n  " + delay)
+    (tmp_path / "next/slow.cu").write_text(slow)
+    assert "over the module's kernel. It is slower." in run("next/measure", "next/slow.cu")
     assert "over the module's kernel. That is a tie" in run("next/measure")
 
     (tmp_path / "wrong.cu").write_text(KERNEL.replace("/ 2", "/ 3"))
