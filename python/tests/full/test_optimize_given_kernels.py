@@ -88,8 +88,7 @@ def test_a_workspaces_kernel_goes_back_into_the_module(tmp_path, run):
     assert run(sys.executable, "-c", USE).split() == ["True", "True"]
 
     run(WARPSMITH, "workspace", "optimized", "next", "--device=host")
-    delay = "for (int k = 0; k < 20; ++k) y = sinf(asinf(y));\n  out[i] = y"
-    slow = KERNEL.replace("out[i] = tanhf(x[i]) / 2", "float y = tanhf(x[i]) / 2;\n  " + delay)
+    slow = KERNEL.replace("out[i] =", "for (volatile int k = 0; k < 8;) k = k + 1;\n  out[i] =")
     (tmp_path / "next/slow.cu").write_text(slow)
     assert "over the module's kernel. It is slower." in run("next/measure", "next/slow.cu")
     assert "over the module's kernel. That is a tie" in run("next/measure")
