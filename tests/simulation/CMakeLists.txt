@@ -4,8 +4,8 @@ set(WARPSMITH_OPTIMIZATION -O1)
 
 # A whole cluster in one thread, with faults from a seed.
 warpsmith_library(simulation
-  SRCS archive.cc attempts.cc clients.cc disk.cc episodes.cc faults.cc imp.cc invariants.cc leases.cc sharing.cc
-       sim_learner.cc sim_worker.cc training.cc validation.cc world.cc
+  SRCS archive.cc attempts.cc clients.cc disk.cc episodes.cc faults.cc imp.cc invariants.cc leases.cc permissions.cc
+       sharing.cc sim_learner.cc sim_worker.cc training.cc validation.cc world.cc
   DEPS coordinator_core worker_jobs learner_core)
 warpsmith_test(simulation_test SRCS simulation_test.cc DEPS simulation TIMEOUT 300)
 warpsmith_program(warpsmith-simulate SRCS main.cc DEPS simulation)

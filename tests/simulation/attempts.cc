@@ -1,6 +1,7 @@
 #include "tests/simulation/attempts.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace warpsmith::sim {
 namespace {
@@ -31,6 +32,7 @@ void Attempts::Restarted(const Coordinator& core, TimePoint now) {
   leaving_.clear();
   unreachable_.clear();
   deserted_.reset();
+  outranking_.clear();
   const auto add = [&](RunId run) {
     for (const JobId id : core.jobs().OfRun(run)) {
       const Job& job = *core.jobs().Find(id);
@@ -210,9 +212,12 @@ void Attempts::Granted(const Coordinator& core, TimePoint now, const JobChanged&
       check_(story.failed_by.contains(id) || !Able(other, now) || !WillDo(other, claim) ||
                  other.DeviceModel(0) != job->model,
              name + "it has failed that job, and " + id.value() + " has not");
-  if (lease->credit == Credit::kCommon) return CheckFairness(core, worker.id, *job);
-  check_(job->evaluation() != nullptr && claim.priority == Priority::kHigh,
-         name + "urgent credits are for lists of high priority");
+  if (lease->credit == Credit::kCommon) {
+    CheckClassOrder(core, worker.id, claim);
+    return CheckFairness(core, worker.id, *job);
+  }
+  check_(job->evaluation() != nullptr && permissions_.ClassOf(claim) == Priority::kHigh,
+         name + "urgent credits are for evaluation jobs of high priority, after the tenant's cap");
 }
 
 bool Attempts::Waits(const Coordinator& core, const TrainingRun& run, const WorkerId& worker) {
@@ -238,6 +243,22 @@ void Attempts::CheckFairness(const Coordinator& core, const WorkerId& worker, co
     }
     check_(++passed_over_[id] < kManyTurns,
            "run " + std::to_string(id.value()) + " has nothing, and others are served for ever");
+  }
+}
+
+// Every 16th assignment ignores the classes, but two in a row never do. A tenant with a guaranteed
+// minimum may precede a higher class.
+void Attempts::CheckClassOrder(const Coordinator& core, const WorkerId& worker,
+                               const Claim& claim) {
+  const std::set<RunId> before = std::exchange(outranking_, {});
+  if (core.shares().QuotaOf(TenantOf(claim)).minimum > 0) return;
+  const int served = LevelOfPriority(permissions_.ClassOf(claim));
+  for (const auto& [id, run] : core.runs()) {
+    if (LevelOfPriority(permissions_.ClassOf(run.claim())) <= served || !Waits(core, run, worker))
+      continue;
+    outranking_.insert(id);
+    check_(!before.contains(id), "run " + std::to_string(id.value()) +
+                                     " waits for work of a lower class, after the tenants' caps");
   }
 }
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "coordinator/core/coordinator.h"
+#include "tests/simulation/permissions.h"
 
 namespace warpsmith::sim {
 
@@ -19,8 +20,8 @@ class Attempts {
  public:
   using Check = std::function<void(bool holds, const std::string& what)>;
 
-  Attempts(const CoordinatorSettings& settings, Check check)
-      : settings_(settings), check_(std::move(check)) {}
+  Attempts(const CoordinatorSettings& settings, const Permissions& permissions, Check check)
+      : settings_(settings), permissions_(permissions), check_(std::move(check)) {}
 
   // A new life of the coordinator: who failed a job is forgotten, how often is not.
   void Restarted(const Coordinator& core, TimePoint now);
@@ -46,6 +47,7 @@ class Attempts {
   void Ended(TimePoint now, const JobChanged& job);
   void Granted(const Coordinator& core, TimePoint now, const JobChanged& job);
   void CheckFairness(const Coordinator& core, const WorkerId& worker, const Job& job);
+  void CheckClassOrder(const Coordinator& core, const WorkerId& worker, const Claim& claim);
   static bool Waits(const Coordinator& core, const TrainingRun& run, const WorkerId& worker);
   void CheckSilence(const Coordinator& core, TimePoint now);
   void NoteMissingModels(const Coordinator& core, TimePoint now);
@@ -53,14 +55,16 @@ class Attempts {
   TimePoint HeardOf(const WorkerId& worker) const;
 
   const CoordinatorSettings& settings_;
+  const Permissions& permissions_;
   Check check_;
   std::map<JobId, Story> stories_;  // of jobs that have not ended
   std::map<WorkerId, TimePoint> heard_;
   std::set<WorkerId> leaving_;
   std::set<WorkerId> unreachable_;
-  std::optional<TimePoint> deserted_;               // since when there is no worker
-  std::map<RunId, int> passed_over_;                // how often in a row, while they had nothing
-  std::set<std::string> models_;                    // of all devices so far
+  std::optional<TimePoint> deserted_;  // since when there is no worker
+  std::map<RunId, int> passed_over_;   // how often in a row, while they had nothing
+  std::set<RunId> outranking_;    // These waited in a higher class than the last assigned job's.
+  std::set<std::string> models_;  // of all devices so far
   std::map<std::string, TimePoint> first_missing_;  // when each first had no open device
   // Of this step.
   bool time_passed_ = false;

@@ -12,6 +12,9 @@ namespace {
 
 constexpr Duration kAskAgain = seconds(1);
 
+// Two users submit the runs in turn.
+const char* UserAt(uint64_t index) { return index % 2 == 0 ? "alice" : "bob"; }
+
 }  // namespace
 
 RunSpec World::DrawSpec() {
@@ -68,6 +71,26 @@ void World::Operate() {
   clockwork_.After(milliseconds(500 + random_.Below(6000)), [this] { Operate(); });
 }
 
+void World::ActAsUsers() {
+  if (!chaos_) return;
+  const auto tenant = [&] { return random_.Chance(0.5) ? "default" : "vision"; };
+  Identity user{.author = UserAt(random_.Below(2)), .tenant = "", .is_submitter = true};
+  if (random_.Chance(0.5)) user.tenant = tenant();
+  const Submission& submission = submissions_[random_.Below(submissions_.size())];
+  const Priority priority = DrawClaim().priority;
+  const uint64_t what = random_.Below(8);
+  if (what < 2) {
+    // The shell refuses a submitter's quota, so only operators' requests reach the core.
+    user.is_submitter = false;
+    Ask("user", SetQuota{.tenant = tenant(), .max_priority = priority}, user);
+  } else if (submission.run && what == 2) {
+    Ask("user", SetPriority{*submission.run, priority}, user);
+  } else if (submission.run) {
+    Ask("user", PauseRun{*submission.run, random_.Chance(0.3)}, user);
+  }
+  clockwork_.After(milliseconds(random_.Below(1000)), [this] { ActAsUsers(); });
+}
+
 void World::LetGoOn(size_t index) {
   const Submission& submission = submissions_[index];
   if (submission.goes_on) return;
@@ -107,10 +130,12 @@ void World::PlanSubmissions() {
   }
 }
 
-void World::Ask(const std::string& client, ClientRequest request) {
-  network_.Carry("client", [this, client, call = ClientCall{++calls_, std::move(request)}] {
-    ToCoordinator(ClientAsked{ClientId(client), call});
-  });
+void World::Ask(const std::string& client, ClientRequest request, Identity identity) {
+  ClientAsked asked{
+      ClientId(client),
+      {++calls_, std::move(request), std::move(identity.author), identity.is_submitter},
+      std::move(identity.tenant)};
+  network_.Carry("client", [this, asked = std::move(asked)] { ToCoordinator(asked); });
 }
 
 void World::SubmitAgain() {
@@ -140,7 +165,8 @@ void World::Submit(size_t index) {
   const Submission& submission = submissions_[index];
   // Now and then also after the answer has come: the key makes it the same run.
   if (submission.run && !random_.Chance(0.2)) return;
-  Ask(submission.key, SubmitRun{submission.key, submission.spec});
+  Ask(submission.key, SubmitRun{submission.key, submission.spec},
+      {.author = UserAt(index), .tenant = "", .is_submitter = true});
   clockwork_.After(kAskAgain, [this, index] { Submit(index); });
 }
 

@@ -94,6 +94,7 @@ void Disk::Commit(size_t batches) {
   for (size_t i = 0; i < batches; ++i) {
     image.Apply(waiting_.front().records);
     for (const Record& record : waiting_.front().records) durable.Learn(record);
+    ++durable.batches;
     last = waiting_.front().batch;
     waiting_.pop_front();
   }

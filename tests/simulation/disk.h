@@ -17,6 +17,7 @@ namespace warpsmith::sim {
 
 // What may be promised to others, because it is durable.
 struct Durable {
+  uint64_t batches = 0;  // It counts those of all epochs.
   std::set<TrajectoryId> trajectories;
   std::map<RunId, int64_t> trajectories_of;
   std::map<JobId, EpisodeSummary> steps;  // of episodes

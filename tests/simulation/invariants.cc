@@ -35,6 +35,7 @@ void Invariants::Admitted(const Coordinator& core, const TrainingRun& run) {
 void Invariants::AfterStep(const Coordinator& core, TimePoint now, const Effects& effects) {
   LeasesMovedByRight(core, now);
   SharedByRule(core, now);
+  permissions_.AfterStep(core, effects);
   attempts_.AfterStep(core, now, leases_, effects);
   Check(core.jobs().Audit(), "submitted = queued + leased + finished + cancelled, job by job");
   Check(core.conservation_error() == 0, "no trajectory is consumed twice");

@@ -10,6 +10,7 @@
 #include "coordinator/core/coordinator.h"
 #include "tests/simulation/attempts.h"
 #include "tests/simulation/disk.h"
+#include "tests/simulation/permissions.h"
 
 namespace warpsmith::sim {
 
@@ -23,11 +24,14 @@ class Invariants {
   Invariants(const Disk& disk, const CoordinatorSettings& settings)
       : disk_(disk),
         settings_(settings),
-        attempts_(settings, [this](bool holds, const std::string& what) { Check(holds, what); }) {}
+        permissions_([this](bool holds, const std::string& what) { Check(holds, what); }),
+        attempts_(settings, permissions_,
+                  [this](bool holds, const std::string& what) { Check(holds, what); }) {}
 
   void Restarted(const Coordinator& core, TimePoint now) {
     store_ok_ = true;
     unstored_.clear();
+    permissions_.Restarted(disk_.durable.batches);
     attempts_.Restarted(core, now);
   }
   // Around each step: what the events may do to leases is known before it.
@@ -106,6 +110,7 @@ class Invariants {
   uint64_t steps_ = 0;
   std::set<std::pair<JobId, Fence>> fences_;
   std::map<std::pair<JobId, uint32_t>, PolicyVersion> least_;  // by attempt: its weights
+  Permissions permissions_;
   Attempts attempts_;
   std::map<std::pair<WorkerId, RunId>, PolicyVersion> loaded_;
   std::map<std::string, RunId> keys_;

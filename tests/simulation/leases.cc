@@ -22,6 +22,7 @@ TimePoint EndOf(const Lease& lease) { return std::min(lease.expires, lease.total
 
 void Invariants::BeforeStep(const Coordinator& core, TimePoint now,
                             const std::vector<Event>& events) {
+  permissions_.BeforeStep(events);
   attempts_.BeforeStep(core, now, events);
   leases_ = LeasesOf(core);
   leaving_.clear();

@@ -98,6 +98,7 @@ SimulationResult World::Play() {
   Plan(faults.redis_away, &World::RedisAwayFault);
   Plan(faults.redis_wipe, &World::RedisWipeFault);
   if (!options_.mixed_lengths) clockwork_.After(seconds(2), [this] { Operate(); });
+  if (!options_.mixed_lengths && options_.seed % 4 == 3) ActAsUsers();
   Plan(faults.drain, &World::DrainFault);
   Plan(faults.cordon, &World::CordonFault);
   Plan(faults.fleet_away, &World::FleetFault);

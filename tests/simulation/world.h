@@ -38,6 +38,12 @@ class World {
     EvaluationJob body;
     std::optional<JobId> job;
   };
+  // A gateway forwards a request with these. The default is an operator without a tenant.
+  struct Identity {
+    std::string author;
+    std::string tenant;
+    bool is_submitter;
+  };
   struct Stream {
     std::string name;
     uint64_t base = 0;
@@ -71,7 +77,7 @@ class World {
   // Clients.
   RunSpec DrawSpec();
   void PlanSubmissions();
-  void Ask(const std::string& client, ClientRequest request);
+  void Ask(const std::string& client, ClientRequest request, Identity identity = {});
   void Answered(const std::string& client, const ClientReply& reply);
   void Submit(size_t index);
   void Cancel(size_t index);
@@ -79,6 +85,8 @@ class World {
   Claim DrawClaim();
   // Operators change how the cluster is shared, until everything heals: then all runs go on.
   void Operate();
+  // An operator caps the tenants' priorities, and other users try to change runs and caps.
+  void ActAsUsers();
   void LetGoOn(size_t index);
   // Who was answered asks again when the coordinator was away: the key names the same thing.
   void SubmitAgain();

@@ -1,11 +1,14 @@
 # The simulation and the cores' own tests over cores with bugs planted in them, all asleep until one is
 # named. Only `run` builds and uses this.
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS bugs.toml)
-file(STRINGS bugs.toml places REGEX "file = \"")
+file(GLOB bug_files *bugs.toml)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${bug_files})
 set(sources)
-foreach(place IN LISTS places)
-  string(REGEX MATCH "file = \"([^\"]+)\"" place "${place}")
-  list(APPEND sources ${CMAKE_MATCH_1})
+foreach(bug_file IN LISTS bug_files)
+  file(STRINGS ${bug_file} places REGEX "file = \"")
+  foreach(place IN LISTS places)
+    string(REGEX MATCH "file = \"([^\"]+)\"" place "${place}")
+    list(APPEND sources ${CMAKE_MATCH_1})
+  endforeach()
 endforeach()
 list(REMOVE_DUPLICATES sources)
 set(copies ${sources})
@@ -15,7 +18,7 @@ list(TRANSFORM originals PREPEND ${PROJECT_SOURCE_DIR}/)
 add_custom_command(OUTPUT ${copies}
   COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/plant.py ${PROJECT_SOURCE_DIR}
           ${CMAKE_CURRENT_BINARY_DIR}/planted ${sources}
-  DEPENDS ${originals} plant.py bugs.toml)
+  DEPENDS ${originals} plant.py ${bug_files})
 
 # Each core anew, with the copies in the place of their originals.
 set(cores)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes copies of sources with all bugs of bugs.toml in them, each asleep until PLANTED_BUG names it.
+"""Writes copies of sources with all bugs of *bugs.toml in them, each asleep until PLANTED_BUG names it.
 
 plant.py ROOT TARGET SOURCE...    sources relative to ROOT; the copies get the same names below TARGET
 """
@@ -8,12 +8,13 @@ import pathlib
 import sys
 import tomllib
 
-BUGS = pathlib.Path(__file__).with_name("bugs.toml")
+BUGS = pathlib.Path(__file__).with_name("*bugs.toml")
 
 
 def bugs():
     """The list, each bug with its places."""
-    found = tomllib.loads(BUGS.read_text(encoding="utf-8"))["bug"]
+    files = sorted(BUGS.parent.glob(BUGS.name))
+    found = [bug for file in files for bug in tomllib.loads(file.read_text(encoding="utf-8"))["bug"]]
     names = collections.Counter(bug["name"] for bug in found)
     assert len(names) == len(found), f"{BUGS}: a name stands twice: {names.most_common(1)}"
     for bug in found:
