@@ -34,7 +34,9 @@ UNSEEN = "suite: unseen\ntasks:\n" + "".join(f"""\
 
 class House(Cluster):
     def __init__(self, house, binaries):
-        super().__init__(house, {"coordinator": "heartbeat_ms = 500\ntorpid_ms = 2000\ndead_ms = 600000\n", "worker": "", "learner": ""})
+        # Without the delay, the endless run would take the processors from the browser.
+        super().__init__(house, {"coordinator": "heartbeat_ms = 500\ntorpid_ms = 2000\ndead_ms = 600000\n",
+                                 "worker": "simulated_delay_ms = 100\n", "learner": ""})
         self.binaries = binaries
         self.start(binaries, "coordinator")
 

@@ -31,7 +31,10 @@ async function samples(page, name) {
   await page.getByRole("link", { name: "Samples" }).click();
   await page.getByLabel("Fate").selectOption("trained");
   await page.getByLabel("Outcome").selectOption("correct");
-  await until(page, /Advantage[^]*trained\s+\d+\s+\d\s+correct\s+\S+\s+\S+\s+[+-]\d/);
+  // The policy converges, so a late step may have no advantage but zero.
+  await page.getByRole("spinbutton", { name: "Step" }).fill("1");
+  await page.keyboard.press("Enter");
+  await until(page, /Advantage[^]*trained\s+1\s+\d\s+correct(\s+\S+){3}\s+[+-]\d/);
   const task = await page.locator("tbody td").nth(1).innerText();
   await page.getByRole("searchbox", { name: "Task" }).fill(task);
   await page.keyboard.press("Enter");

@@ -48,7 +48,7 @@ async function skipsTheCheck(page) {
 }
 
 async function offersOnlyPermittedActions(page) {
-  const expected = { vision: ["Pause", "Cancel run", "Submit"], lead: ["Pause", "Cancel run", "Submit"], reader: [], operator: ["Pause", "Cancel run", "Submit", "Cordon", "Drain"] };
+  const expected = { vision: ["Pause", "Cancel run", "Submit"], guest: ["Cancel run", "Submit"], lead: ["Pause", "Cancel run", "Submit"], reader: [], operator: ["Pause", "Cancel run", "Submit", "Cordon", "Drain"] };
   for (const [word, actions] of Object.entries(expected)) {
     await click(page, "Sign out");
     await signIn(page, word);
@@ -62,7 +62,7 @@ async function offersOnlyPermittedActions(page) {
 }
 
 async function distinguishesTenants(page) {
-  await visit(page, "", /otto · operator[^]*Evaluations left[^]*speech\s+0\s+0\s+no limit\s+1\s+no limit[^]*vision\s+0\s+0\s+4\s+1\s+1,199/);
+  await visit(page, "", /otto · operator[^]*Evaluations left[^]*speech\s+0\s+0\s+no limit\s+1\s+high\s+no limit[^]*vision\s+0\s+0\s+4\s+1\s+normal\s+1,199/);
   await photograph(page, "overview");
   await visit(page, "runs", /nightly\s+complete\s+speech\s+alice[^]*nightly\s+complete\s+vision\s+alice/);
   await page.getByLabel("Find a run").fill("speech");
@@ -82,33 +82,41 @@ async function distinguishesTenants(page) {
   await photograph(page, "board");
 }
 
-// These counts replace those of run 1, which has not trained.
-async function showsDiscards(page) {
+// These counts replace those of run 1, which has not trained. The cluster has no safeguard that could fail.
+async function showsDiscardsAndWarnings(page) {
   const cluster = await get("cluster");
   cluster.runs[0].discards = [
     { task: "mine/activation", max_reply_tokens: 4096, stale: 6, dropped: 1 },
     { task: "", max_reply_tokens: 512, stale: 0, dropped: 3 },
+  ];
+  cluster.warnings = [
+    { safeguard: "uploads", problem: "uploads of backups to object storage fail", cause: "access denied", remedy: "check the credentials" },
+    { safeguard: "backup_age", problem: "the newest backup is 3 h old", cause: "", remedy: "take one with `warpsmith backup`" },
+    { safeguard: "standby", problem: "0 of 1 standby coordinators are connected", cause: "", remedy: "start the standby" },
   ];
   await page.route("**/v1/cluster", (route) => route.fulfill({ body: `event: answer\ndata: ${JSON.stringify(cluster)}\n\n` }));
   await page.goto(`${address}/#/runs/1`);
   await page.reload();
   await until(page, /by task[^]*mine\/activation\s+6\s+1\s+70 %\s+other tasks\s+0\s+3[^]*257 to 512\s+0\s+3\s+30 %\s+2,049 to 4,096/);
   await photograph(page, "discards");
+  await visit(page, "", /Needs attention\s+Object storage: .*access denied. Check .*\s+Backup: .*warpsmith backup\s+Standby: 0 of 1/);
+  await photograph(page, "warnings");
 }
 
 async function tenants() {
   const page = await openAs("vision", "phone");
-  await until(page, /alice · submitter · tenant vision · 1,200 evaluations left, at most 4 concurrent jobs/);
+  await until(page, /alice · submitter · tenant vision · 1,200 evaluations left, at most 4 concurrent jobs, at most normal priority/);
   await skipsTheCheck(page);
   await page.setViewportSize({ width: 1440, height: 900 });
   await offersOnlyPermittedActions(page);
   await distinguishesTenants(page);
-  await showsDiscards(page);
+  await showsDiscardsAndWarnings(page);
 }
 
 // The page rejects the references that `warpsmith run` rejects, and its example runs to the end.
 async function submit() {
   const page = await openAs("speech");
+  page.setDefaultTimeout(900_000); // A real worker traces and compiles, which takes long on a busy machine.
   await visit(page, "submit", /Run file/);
   const suite = page.getByLabel("Suite, as suite.yaml");
   const example = await suite.inputValue();

@@ -13,6 +13,7 @@ TOKENS = "".join(
     for word, role, name, binding in (
         ("vision", "submitter", "alice", "tenant=vision"),
         ("speech", "submitter", "alice", "tenant=speech"),
+        ("guest", "submitter", "gus", ""),
         ("lead", "operator", "lea", "tenant=vision"),
         ("reader", "reader", "rita", ""),
         ("operator", "operator", "otto", ""),
@@ -72,7 +73,8 @@ def check_shared_cluster(binaries: pathlib.Path, pictures: pathlib.Path) -> None
 
         submit_work(binaries, url, cluster.house / "vision", "tanh")
         submit_work(binaries, url, cluster.house / "speech", "sigmoid")
-        done = cluster.command(binaries, "quota", "vision", "--cap", "4", "--evaluations", "1200")
+        limits = ["--cap=4", "--evaluations=1200", "--max-priority=normal"]
+        done = cluster.command(binaries, "quota", "vision", *limits)
         assert done.returncode == 0, done.stderr
         look("tenants")
 
