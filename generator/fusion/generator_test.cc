@@ -216,7 +216,8 @@ TEST_F(GeneratorTest, InPlaceOutputIsCopiedOnlyIfOtherThreadsReadIt) {
 TEST_F(GeneratorTest, RowCacheRespectsTheSharedMemoryLimit) {
   train_["c"] = 32768;
   graph_.AddOutput("y", Softmax(Input("x", {a_, c_})));
-  EXPECT_THAT(Write({{"rows0.cache", "shared"}}).value().source, Not(HasSubstr("row_cache")));
+  EXPECT_THAT(Write({{"rows0.cache", "shared"}, {"rows0.blocks_per_row", "1"}}).value().source,
+              Not(HasSubstr("row_cache")));
   gpu_.max_shared_bytes = 227 << 10;
   EXPECT_THAT(Write({{"rows0.cache", "shared"}}).value().source, HasSubstr("row_cache"));
 }
