@@ -65,11 +65,13 @@ std::optional<Transposition> FindTransposition(Program& program, const Group& gr
 // the condition that `slow` is within the tensor.
 std::string OpenTile(KernelText& text, const Group& group, const std::string& slow,
                      const std::string& fast, bool vectorized) {
-  text.Line("#pragma unroll 4");
-  text.Open(
-      fmt::format("for (int cell = threadIdx.x{0}; cell < kTile * kTile; cell += kThreads{0})",
-                  vectorized ? " * kVec" : ""));
-  text.Line("const int tile_row = cell / kTile, tile_col = cell % kTile;");
+  // The loop's counter is the same in all threads, so its part of each offset is a constant.
+  text.Line("#pragma unroll 16");
+  text.Open(fmt::format(
+      "for (int cell = 0; cell < kTile * kTile && own < kTile * kTile; cell += kThreads{})",
+      vectorized ? " * kVec" : ""));
+  text.Line(
+      "const int tile_row = cell / kTile + own / kTile, tile_col = cell % kTile + own % kTile;");
   text.Declare(slow, fmt::format("first_{} + tile_row", slow));
   text.Line(fmt::format("const {0} {1} = first_{1} + tile_col;", text.index_type(), fast));
   return fmt::format("{} < {}", slow, text.IndexText(group.extents.at(slow)));
@@ -118,6 +120,7 @@ void WriteStagedTile(KernelText& text, const Transposition& found, std::optional
     text.Line(fmt::format("__shared__ {} {}[kTile][kTile + {}];", TypeName(dtype), tiles.back(),
                           std::max<size_t>(1, 4 / SizeOf(dtype))));
   }
+  text.Line(fmt::format("const unsigned own = threadIdx.x{};", width ? " * kVec" : ""));
   const std::string column = width ? "tile_col + e" : "tile_col";
   std::string inside = OpenTile(text, group, "along", "across", width.has_value());
   VectorText(text, group, width).ForEachInTile("across", inside, found.loads, {}, [&] {
@@ -162,8 +165,8 @@ bool WriteTransposeKernel(Program& program, const Group& original, Choices& choi
   const std::optional<int64_t> width = PickTileWidth(program, *found, scope, choices);
 
   KernelText text(program, group,
-                  {"cell", "tile_row", "tile_col", "first_across", "first_along", "tiles_across",
-                   "tiles_along", "kTile"});
+                  {"cell", "own", "tile_row", "tile_col", "first_across", "first_along",
+                   "tiles_across", "tiles_along", "kTile"});
   const std::string& index = text.index_type();
   text.Constant("kThreads", threads);
   text.Constant("kTile", tile);
