@@ -68,6 +68,15 @@ NodeId LibraryMatmul(Graph& graph, const Node& original, bool with_bias) {
   return with_bias ? result : AddBias(graph, result, original);
 }
 
+// Returns whether a library step would need another kernel to store one of its operands.
+bool LibraryNeedsCopy(Graph graph, const Node& product) {
+  NodeId step = LibraryMatmul(graph, product, true);
+  while (graph[step].op == LibraryOp::kNone) step = graph[step].operands[0];
+  return std::ranges::any_of(graph[step].operands, [&](NodeId id) {
+    return graph[id].kind == Node::Kind::kView || graph[id].kind == Node::Kind::kPointwise;
+  });
+}
+
 // Returns the number of parts of a reduction of `length` elements that `threads` would share.
 int64_t PickParts(const std::string& scope, int64_t length, int64_t threads, int64_t chain,
                   const Target& target, Choices& choices) {
@@ -114,6 +123,9 @@ NodeId ChooseMatmul(Graph& graph, const Node& product, bool has_epilogue, const 
     constexpr int64_t kManyRows = 32;
     if (!vector && (!library || target.Typical(Product(product.shape)) * k <= kSmallHostProduct))
       heuristic = is_view && (m >= kManyRows || k < kManyRows) ? "packed" : "reduction";
+  } else if (vector && library && !has_epilogue && !LibraryNeedsCopy(graph, product)) {
+    // Both methods are bound by memory, so a reduction gains only if it saves a launch.
+    heuristic = "library";
   }
   const std::string method = choices.Pick(scope + ".method", methods, heuristic);
   if (method == "library") return LibraryMatmul(graph, product, !has_epilogue);
