@@ -60,6 +60,11 @@ Result<ConfigAction> LoadGatewayConfig(int argc, const char* const* argv, Gatewa
   table.Add(
       "requests_per_second", &server.requests_a_second,
       {.purpose = "rate limit per token, with bursts of twice as many; 0: no limit", .least = 0});
+  table.Add("drain_grace_s", &server.drain_grace,
+            {.purpose = "after SIGTERM: time for open requests to finish, while each response "
+                        "closes its connection",
+             .environment = "WARPSMITH_GATEWAY_DRAIN_GRACE_S",
+             .least = 0});
   ASSIGN_OR_RETURN(const ConfigAction action, table.Load(argc, argv));
   server.most_body_bytes = static_cast<uint64_t>(max_body_mb) << 20;
   while (server.path_prefix.ends_with('/')) server.path_prefix.pop_back();

@@ -118,9 +118,23 @@ class Server::Parts {
     asio::co_spawn(io_, Accept(), asio::detached);
     io_.run();
   }
-  void Stop() { io_.stop(); }
+  void Stop() { asio::co_spawn(io_, DrainAndStop(), asio::detached); }
 
  private:
+  // An idle connection stays open, because closing it would race with the client's next request.
+  asio::awaitable<void> DrainAndStop() {
+    draining_ = true;
+    const TimePoint deadline = std::chrono::steady_clock::now() + settings_.drain_grace;
+    asio::steady_timer pause(io_);
+    if (settings_.drain_grace > Duration{}) LogInfo("gateway_draining");
+    while (connections_ > 0 && std::chrono::steady_clock::now() < deadline) {
+      error_code ignored;
+      pause.expires_after(std::chrono::milliseconds(50));
+      co_await pause.async_wait(Into(ignored));
+    }
+    io_.stop();
+  }
+
   asio::awaitable<void> Accept() {
     asio::steady_timer pause(io_);
     for (;;) {
@@ -300,6 +314,7 @@ class Server::Parts {
     co_return std::move(waiting->answers);
   }
 
+  // Returns whether the connection stays open.
   asio::awaitable<bool> Write(HttpConnection& stream, HttpReply reply, bool keep_alive) {
     ++answered_[reply.status];
     http::response<http::string_body> response(http::int_to_status(reply.status), 11);
@@ -309,11 +324,11 @@ class Server::Parts {
       response.set(name, name == "Location" && value.starts_with("/v1/")
                              ? settings_.path_prefix + value
                              : value);
-    response.keep_alive(keep_alive);
+    response.keep_alive(keep_alive && !draining_);
     response.body() = std::move(reply.body);
     response.prepare_payload();
     const error_code error = co_await stream.WriteMessage(response, response.body());
-    co_return !error;
+    co_return !error && response.keep_alive();
   }
 
   // A part of an event stream, the header before the first one.
@@ -338,6 +353,7 @@ class Server::Parts {
   std::optional<ServerCertificate> tls_;
   std::unique_ptr<OidcIssuer> issuer_;
   int connections_ = 0;
+  bool draining_ = false;
   std::map<int, int64_t> answered_;  // requests, by status
   asio::io_context io_{1};
   tcp::acceptor acceptor_{io_};

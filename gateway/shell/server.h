@@ -24,6 +24,7 @@ struct ServerSettings {
   uint64_t most_body_bytes = 32 << 20;
   int most_connections = 4096;
   double requests_a_second = 1000;  // of each visitor; 0: no limit
+  Duration drain_grace{};           // Stop waits at most this long for the connections to close.
 };
 
 class Server {

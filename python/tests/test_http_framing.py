@@ -10,6 +10,8 @@ import urllib.parse
 
 import pytest
 
+from processes import await_
+
 POST = b"POST /v1/workers/drain HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
 HEALTH = b"GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n"
 BODY = b'{"no_such_member": "' + b"x" * 200_000 + b'"}'
@@ -147,3 +149,23 @@ def test_rejects_a_chunk_header_that_never_ends(connect):
     with connect() as connection, connection.makefile("rb") as stream:
         connection.sendall(POST + b"Transfer-Encoding: chunked\r\n\r\n1;" + b"x" * 300_000)
         assert response(stream)[0] == 431
+
+
+def test_a_draining_gateway_answers_open_connections_and_then_closes_them(gateway):
+    url = urllib.parse.urlsplit(gateway.start("--drain-grace-s", "3600", name="gateway-draining"))
+    idle, busy = (http.client.HTTPConnection(url.netloc, timeout=60) for _ in range(2))
+    for connection in (idle, busy):
+        connection.request("GET", "/healthz")
+        connection.getresponse().read()
+    busy.send(POST + b"Content-Length: %d\r\n\r\n" % len(BODY) + BODY[:100])
+    process = gateway.cluster.processes.pop("gateway-draining")
+    process.terminate()
+    await_("the drain", lambda: "gateway_draining" in gateway.cluster.log("gateway-draining"))
+    busy.send(BODY[100:])
+    idle.send(HEALTH)
+    for connection, status in (busy, b"400"), (idle, b"200"):
+        with connection.sock.makefile("rb") as stream:
+            whole = stream.read()
+        assert whole.split()[1] == status
+        assert b"Connection: close" in whole
+    assert process.wait(60) == 0
