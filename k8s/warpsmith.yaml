@@ -304,6 +304,8 @@ spec:
 
 
 
+
+
 ---
 # Source: warpsmith/templates/keys.yaml
 apiVersion: v1
@@ -498,6 +500,8 @@ spec:
           value: tcp://warpsmith-coordinator:7411
         - name: WARPSMITH_KEYS
           value: /keys/operator.key
+        - name: WARPSMITH_GATEWAY_DRAIN_GRACE_S
+          value: "80"
         image: registry.example.com/team/warpsmith-gateway:0.7.0
         imagePullPolicy: IfNotPresent
         lifecycle:
@@ -560,6 +564,7 @@ spec:
         runAsUser: 10001
         seccompProfile:
           type: RuntimeDefault
+      terminationGracePeriodSeconds: 95
       volumes:
       - emptyDir: {}
         name: tmp

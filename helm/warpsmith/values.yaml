@@ -76,7 +76,7 @@ redis:
   # See `podDefaults`.
   pod: {}
 
-# Changes the owner of both volumes as root, for storage that ignores fsGroup. The symptom is `open /data/lock: Permission denied`.
+# Changes the owner of the volumes as root, for storage that ignores fsGroup. The symptom is `open /data/lock: Permission denied`.
 # It is needed for one installation or upgrade, and requires a `baseline` namespace.
 chownVolumes: false
 
@@ -98,9 +98,9 @@ coordinator:
   keepStorePercent: 70
   storage:
     # The size of the volume, which bounds the history of steps. docs/performance.md gives the bytes per evaluation, and
-    # docs/deploy.md describes how to grow the volume. With `database`, the volume only stages a restore, so 1Gi is enough
-    # if you restore elsewhere.
-    size: 20Gi
+    # docs/deploy.md describes how to grow the volume. Empty means the installed StatefulSet's size, or else 20Gi, and 1Gi with
+    # `database`. `helm template` cannot read the installed size, so set it here before you change `database`.
+    size: ""
     # Empty means the cluster's default storage class.
     className: ""
     # Retain or Delete the volume on `helm uninstall`. A reinstall resumes from a retained volume, with new keys.
@@ -131,6 +131,8 @@ learner:
 gateway:
   # The gateway is stateless, so any number works.
   replicas: 1
+  # How long a terminating gateway may finish its open requests. It closes a longer wait or event stream after that.
+  drainSeconds: 80
   # Extra flags; see `warpsmith-gateway --help`.
   args: []
   service:
@@ -191,6 +193,9 @@ workerDefaults:
   agents: false
   # The torch.compile baselines that a worker builds at once. These builds run submitted references without a sandbox.
   baselineBuilders: 1
+  # A ReadWriteMany claim that keeps those baselines for replaced pods and shares them within the pool. Workers load its
+  # files as libraries, so let no other pod write to it. If empty, each pod builds its own.
+  baselinesClaim: ""
   # Extra flags; see `warpsmith-worker --help`.
   args: []
   # How long a terminating worker may finish its work before other workers take over. The pod's grace period is 15 s longer,

@@ -423,3 +423,10 @@ def test_the_policies_follow_a_service_to_its_pods_port(release: Release) -> Non
                 "ports": [{"port": ports[name][1], "protocol": "TCP"}],
                 "to": [{"podSelector": {"matchLabels": {"app": name}}}],
             } in policies[client]["spec"]["egress"]
+
+
+def test_release_0_6_on_postgres_keeps_its_claim_template(release: Release, tmp_path: Path) -> None:
+    release.shell(f"helm install warpsmith {chart_at(RELEASE_0_6, tmp_path)} {DATABASE}")
+    release.upgrade("--reset-then-reuse-values")
+    (claim,) = release.get("statefulsets")["coordinator"]["spec"]["volumeClaimTemplates"]
+    assert claim["spec"]["resources"]["requests"] == {"storage": "20Gi"}

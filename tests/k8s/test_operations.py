@@ -125,3 +125,42 @@ def test_values_reach_the_service_the_policies_and_the_object_stores_clients() -
         volumes = {each["name"]: each for each in spec["volumes"]}
         secret = volumes[mounts[str(Path(file).parent)]]["secret"]
         assert (secret["secretName"], secret["items"][0]["path"]) == ("lab", Path(file).name)
+
+
+@pytest.mark.parametrize(
+    ("address", "size", "wanted"),
+    [("", "", "20Gi"), ("postgresql://db/a", "", "1Gi"), ("postgresql://db/a", "5Gi", "5Gi")],
+)
+def test_a_coordinator_on_postgres_claims_a_small_volume(
+    address: str, size: str, wanted: str
+) -> None:
+    objects = render({"coordinator": {"database": {"address": address}, "storage": {"size": size}}})
+    for name, storage in ("coordinator", wanted), ("learner", "20Gi"):
+        (claim,) = objects["StatefulSet", name]["spec"]["volumeClaimTemplates"]
+        assert claim["spec"]["resources"]["requests"] == {"storage": storage}
+
+
+def test_only_a_pool_with_a_claim_keeps_its_baselines_there() -> None:
+    pools = {"host": {}, "kept": {"baselinesClaim": "4090", "modelsSecret": "models"}}
+    training = {"enabled": True, "base": "/cache/model"}
+    found = pods(render({"workerPools": pools, "training": training, "chownVolumes": True}))
+    assert "WARPSMITH_BASELINES" not in scalars(found["worker-host"])
+    spec = found["worker-kept"]["spec"]
+    (container,) = spec["containers"]
+    assert {"name": "WARPSMITH_BASELINES", "value": "/baselines"} in container["env"]
+    assert {"name": "baselines", "mountPath": "/baselines"} in container["volumeMounts"]
+    assert {"name": "baselines", "persistentVolumeClaim": {"claimName": "4090"}} in spec["volumes"]
+    assert [each["name"] for each in spec["initContainers"]] == ["join-model-lists", "chown"]
+
+
+@pytest.mark.parametrize(
+    ("secret", "endpoint", "disabled"),
+    [("keys", "http://s3", True), ("keys", "", False), ("", "http://s3", False)],
+)
+def test_a_pod_that_knows_its_key_and_server_does_not_wait_for_instance_metadata(
+    secret: str, endpoint: str, disabled: bool
+) -> None:
+    storage = {"url": "s3://a", "credentialsSecret": secret, "endpoint": endpoint}
+    found = pods(render({"objectStore": storage}))
+    for name in ("coordinator", "learner"):
+        assert ("AWS_EC2_METADATA_DISABLED" in scalars(found[name])) == disabled

@@ -145,7 +145,7 @@ volumeClaimTemplates:
   - metadata:
       name: data
       labels: {{- include "warpsmith.selector" . | nindent 8 }}
-    spec: {{- include "warpsmith.claimSpec" $storage | nindent 6 }}
+    spec: {{- include "warpsmith.claimSpec" (dict "className" $storage.className "size" ($storage.size | default (include "warpsmith.defaultSize" .))) | nindent 6 }}
 {{- end }}
 
 {{/* Renders the spec of a claim, given its `size` and `className`. */}}

@@ -20,6 +20,19 @@ replaces a pod that is not ready, so a rollback cannot repair it. The field is i
 {{- if eq (dig "spec" "podManagementPolicy" "" $installed) "OrderedReady" }}true{{ end }}
 {{- end }}
 
+{{/*
+Returns the size of a StatefulSet's volume if the values name none, given (list $ component). A claim template is
+immutable, so an installed StatefulSet keeps its own. On PostgreSQL, a coordinator's volume holds only its cluster's identity.
+*/}}
+{{- define "warpsmith.defaultSize" -}}
+{{- $name := printf "%s-%s" (include "warpsmith.name" (first .)) (last .) }}
+{{- with ((lookup "apps/v1" "StatefulSet" (first .).Release.Namespace $name).spec).volumeClaimTemplates }}
+{{- (first .).spec.resources.requests.storage }}
+{{- else }}
+{{- ((index (first .).Values (last .)).database).address | empty | ternary "20Gi" "1Gi" }}
+{{- end }}
+{{- end }}
+
 {{/* Returns SQLite or PostgreSQL, given the spec of a coordinator's pod. */}}
 {{- define "warpsmith.storeKind" -}}
 {{- first .containers | toJson | regexMatch "\"WARPSMITH_DATABASE\"|\"--database[=\"]" | ternary "PostgreSQL" "SQLite" }}

@@ -45,6 +45,10 @@
 {{- with .region }}
 - {name: AWS_DEFAULT_REGION, value: {{ quote . }}}
 {{- end }}
+{{- if and .credentialsSecret (or .endpoint .region) }}
+{{- /* Without a region, every transfer would first wait for the instance metadata service, which the policies block. */}}
+- {name: AWS_EC2_METADATA_DISABLED, value: "true"}
+{{- end }}
 {{- if .caSecret }}
 - {name: SSL_CERT_FILE, value: /object-store/ca.crt}
 {{- end }}

@@ -76,6 +76,8 @@ spec:
 {{- $name := include "warpsmith.name" . }}
 {{- $oidc := .Values.gateway.oidc | default dict }}
 {{- $mountsOidc := and $oidc.issuer (or $oidc.serviceAccounts $oidc.caSecret) }}
+{{- $drainSeconds := dig "drainSeconds" 80 .Values.gateway | int }}
+terminationGracePeriodSeconds: {{ add $drainSeconds 15 }}
 containers:
   - name: gateway
     {{- include "warpsmith.container" (list . "gateway") | nindent 4 }}
@@ -106,9 +108,10 @@ containers:
       {{- include "warpsmith.log" $ | nindent 6 }}
       - {name: WARPSMITH_COORDINATOR, value: "{{ include "warpsmith.coordinators" $ }}"}
       - {name: WARPSMITH_KEYS, value: /keys/operator.key}
+      - {name: WARPSMITH_GATEWAY_DRAIN_GRACE_S, value: {{ quote $drainSeconds }}}
     ports:
       - {name: https, containerPort: 7480}
-    # The gateway stops at once on SIGTERM, so it keeps serving until the nodes have removed its endpoint.
+    # A gateway without connections exits on SIGTERM, so the signal waits until the nodes have removed its endpoint.
     lifecycle:
       preStop: {exec: {command: [sleep, "10"]}}
     # A new pod gets requests once it has reached the coordinator. It then stays in the Service while the coordinator restarts.

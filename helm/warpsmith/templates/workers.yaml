@@ -18,6 +18,9 @@
 {{- $settings = append $settings (dict "volumes" (list $volume) "volumeMounts" (list (dict "name" "cache" "mountPath" "/cache" "readOnly" true))) }}
 {{- end }}
 {{- end }}
+{{- if $worker.baselinesClaim }}
+{{- $settings = append $settings (include "warpsmith.withBaselines" (list $ $worker) | fromYaml) }}
+{{- end }}
 {{- $pod := include "warpsmith.podSettings" (append $settings $own) | fromJson }}
 {{- $_ := set $pod "labels" (merge (dict "pool" $pool) ($worker.labels | default dict) ($pod.labels | default dict)) }}
 {{- if and $worker.lockClocks (not $.Values.clockd.enabled) }}
@@ -82,6 +85,14 @@ spec:
         targetValue: {{ $jobs | quote }}
     {{- end }}
 {{- end }}
+{{- end }}
+
+{{/* Renders what `baselinesClaim` adds to a pod, in the form of `podDefaults`, given (list $ pool). */}}
+{{- define "warpsmith.withBaselines" }}
+{{- include "warpsmith.chown" (list (first .) "tools" (include "warpsmith.workerResources" (last .) | fromYaml) "baselines") }}
+env: [{name: WARPSMITH_BASELINES, value: /baselines}]
+volumes: [{name: baselines, persistentVolumeClaim: {claimName: {{ quote (last .).baselinesClaim }}}}]
+volumeMounts: [{name: baselines, mountPath: /baselines}]
 {{- end }}
 
 {{/* Renders the image of a pool, given (list $ pool). */}}
