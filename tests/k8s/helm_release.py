@@ -39,6 +39,10 @@ class Release:
         command = ["kubectl", "--namespace", self.namespace, *words]
         return subprocess.check_output(command, input=stdin, timeout=TIMEOUT_S)
 
+    def get(self, name: str) -> Object:
+        found: Object = json.loads(self.kubectl("get", name, "--output=json"))
+        return found
+
     def apply(self, manifest: Object) -> None:
         self.kubectl("apply", "--filename=-", stdin=json.dumps(manifest).encode())
 
@@ -62,8 +66,7 @@ class Release:
         self.kubectl("rollout", "status", *names, f"--timeout={TIMEOUT_S}s")
 
     def secret(self, name: str) -> bytes:
-        data = json.loads(self.kubectl("get", "secret/warpsmith-keys", "--output=json"))["data"]
-        return base64.b64decode(data[name])
+        return base64.b64decode(self.get("secret/warpsmith-keys")["data"][name])
 
     @contextlib.contextmanager
     def gateway(self, folder: Path) -> Iterator[dict[str, str]]:
