@@ -18,13 +18,15 @@ constexpr size_t kMaxShownReason = 160;
 constexpr size_t kMaxAnswersPerCause = 10;
 
 // Returns a message's first line without its outcome and without a compiler's source location.
+// An ellipsis ends a line that was too long.
 std::string ReasonOf(const std::string& message) {
   std::string line = message.substr(0, message.find('\n'));
   if (const size_t error = line.rfind("error: "); error != std::string::npos)
     line.erase(0, error + std::string_view("error: ").size());
   else if (const size_t end = line.find_first_of(":("); end < line.find(' '))
     line.erase(0, line.find_first_not_of(":( ", end));
-  return line.substr(0, kMaxShownReason);
+  if (line.size() > kMaxShownReason) line = line.substr(0, kMaxShownReason) + "...";
+  return line;
 }
 
 // Answers that differ only in numbers, such as lines and sizes, have one cause.
