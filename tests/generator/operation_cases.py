@@ -83,7 +83,8 @@ REDUCTIONS = [
     *parse("columns.argmax(0); columns.argmin(0); rows[:, :9].argmax(1)"),
 ]
 SOFTMAXES = parse("""
-    rows.softmax(1); rows.log_softmax(1); rows.logsumexp(1); columns.softmax(0); columns.logsumexp(0)
+    rows.softmax(1); rows.log_softmax(1); rows.logsumexp(1)
+    columns.softmax(0); columns.logsumexp(0)
     torch.where(rows.amax(1, True) > -float('inf'), rows.softmax(1), rows.amax(1, True))
     torch.where(columns.amax(0, True) > -float('inf'), columns.softmax(0), columns.amax(0, True))
 """)
