@@ -290,7 +290,7 @@ CompileDone CompilerPool::Serve(Compiler& compiler, const CompileOrder& order) {
     return done;
   CompileOrder for_gpu = order;
   for_gpu.device_kind = DeviceKind::kCuda;
-  for_gpu.architecture = "sm_90";
+  for_gpu.architecture = "sm_90a";  // The reply names this variant, and must match the request.
   for_gpu.counts_work = false;
   const CompileDone second = ServeForItsDevice(compiler, for_gpu);
   if (stopping_) return {WorkerLost()};

@@ -58,6 +58,8 @@ bool FirstOfTwo() {
 CompileReply Compiled(const CompileRequest& request, int uses) {
   CompiledCandidate compiled{.device_kind = request.device_kind,
                              .architecture = request.architecture};
+  // The real compiler replies with the variant that has the architecture's own features.
+  if (compiled.architecture == "sm_90") compiled.architecture = "sm_90a";
   compiled.plan.launches = {{.kernel = "k", .grid = {"1"}, .block = {"1"}}};
   compiled.kernels = {{.name = "k", .symbol = "k"}};
   compiled.binary = kElf + request.text;
