@@ -155,15 +155,19 @@ class Installation:
 
     def train(self) -> Object:
         """Waits until the run is idle after one more training step, which the bucket holds."""
-        before = self.run()["version"]["step"]
+        before, idle_polls = self.run()["version"]["step"], 0
 
         def stepped() -> Object | None:
+            nonlocal idle_polls
             status = self.status()
             (run,) = status["runs"]
             assert run["state"] == "running", run
             (tenant,) = (each for each in status["tenants"] if each["name"] == _TENANT)
             untrained = run["trajectories_accepted"] - run["trajectories_consumed"]
-            if run["jobs_leased"] or tenant["quota"]["evaluations"] or untrained >= _BATCH:
+            if run["jobs_leased"] or tenant["quota"]["evaluations"]:
+                return None
+            # The learner is probably training, unless a masked episode has left its batch short.
+            if untrained >= _BATCH and (idle_polls := idle_polls + 1) % 4:
                 return None
             if run["version"]["step"] <= before:
                 self.allow()
