@@ -37,7 +37,7 @@ def _await_exit(site: Installation, pod: str, status: int) -> str:
             for state, flag in ("state", ""), ("lastState", "--previous"):
                 if container[state].get("terminated", {}).get("exitCode") == status:
                     text = site.type(f"kubectl logs {pod} {flag} || true")
-                    return text if re.search("event=failed|keep.runs.day", text) else None
+                    return text if re.search("failed why=|keep.runs.day", text) else None
         return None
 
     return poll(f"{pod} to exit with status {status}", log)
