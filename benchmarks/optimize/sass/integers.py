@@ -153,9 +153,16 @@ def _select(machine: Machine, instruction: Instruction) -> None:
     machine.write(destination, np.where(machine.predicate(first), machine.bits(a), machine.bits(b)))
 
 
+def _reverse_bits(value: Values) -> Values:
+    result: Values = np.zeros_like(value)
+    for i in range(32):
+        result |= (value >> i & 1) << 31 - i
+    return result
+
+
 def _permute(low: Values, selectors: Values, high: Values) -> Values:
     wide = high.astype(np.uint64) << 32 | low
-    result = np.zeros_like(wide)
+    result: Values = np.zeros_like(wide)
     for i in range(4):
         selector = selectors >> 4 * i
         byte = wide >> 8 * (selector & 7) & 0xFF
@@ -219,7 +226,7 @@ RULES: dict[str, Rule] = {
     "PRMT": _of_sources(_permute),
     "IABS": _of_sources(lambda value: np.abs(value.view(np.int32))),
     "POPC": _of_sources(np.bitwise_count),
-    "BREV": _of_sources(lambda value: sum((value >> i & 1) << 31 - i for i in range(32))),
+    "BREV": _of_sources(_reverse_bits),
     "SGXT": _extend,
     "FLO": _find_leading_one,
     "P2R": _save_predicates,
