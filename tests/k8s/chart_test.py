@@ -191,7 +191,7 @@ def check_pages(chart, objects):
     for page, lines in operating().items():
         for line in lines:
             for name in re.findall(r"(?:/|\s)(warpsmith-[\w-]+)(?=[\s/;]|$)", line) if "kubectl" in line else []:
-                assert re.sub(r"-0$", "", name) in names, f"{page}: the chart makes no {name}"
+                assert re.sub(r"-\d+$", "", name) in names, f"{page}: the chart makes no {name}"
             if "helm upgrade" in line:
                 words = shlex.split(line, comments=True)
                 render(chart, *[word for flag, value in zip(words, words[1:]) if flag == "--set" for word in (flag, value)])
