@@ -11,7 +11,7 @@ const kSaid = {
   empty: { "": /Start one with/, runs: /No runs yet/, scores: /No scores yet/, jobs: /No evaluation job has finished/, leaderboards: /No kernel is confirmed/, workers: /No worker is connected/, submit: /Run file[^]*Suite/ },
   busy: { "": /Recent runs[^]*grammar[^]*complete/, runs: /× screened[^]*complete[^]*× confirmed/, leaderboards: /starter\//, workers: /alive/, "runs/2": /pass@1[^]*fast_1.2[^]*Error bars[^]*Entropy[^]*Mean reward/,
     scores: /pass@1[^]*8 of 8/, jobs: /newest first[^]*starter\/swiglu\s+finished/ },
-  broken: { "": /Needs attention[^]*Redis/, workers: /unresponsive/, "runs/4": /cuda/ },
+  broken: { "": /Needs attention[^]*Redis/, workers: /unresponsive/, "runs/5": /cuda/ },
   full: { "": /Redis\W+full[^]*worker-3\W+lost on node[^]*GPU hours/, workers: /Node\s+Version[^]*dead/ },
 };
 
