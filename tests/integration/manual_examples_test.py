@@ -131,6 +131,8 @@ def check_mentions(reader: Reader, page: str) -> None:
     snippets = re.findall(r"`([^`]*)`", manual.prose(text).replace("\n", " "))
     snippets += [line for block in manual.blocks(text) for line in block.text.splitlines()]
     for snippet in snippets:
+        if snippet.startswith("warpsmith is up"):  # This line is the output of `warpsmith up`.
+            continue
         if found := re.match(r"\s*(?:\w+=\S+ )*warpsmith ([a-z][a-z-]*)([^#|&;]*)", snippet):
             known = re.findall(r"--[\w-]+", help_of(reader, found[1]))
             unknown = set(re.findall(r"--[\w-]+", found[2])) - set(known)
