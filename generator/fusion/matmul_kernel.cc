@@ -85,71 +85,147 @@ std::string AdjacentVariable(const Group& group, ValueId operand, const std::str
   return "k";
 }
 
-// Emits the loop that copies an operand's tile to shared memory, with zeros beyond the matrix.
-void WriteTileLoad(KernelText& text, const Group& group, const MatmulSchedule& schedule,
-                   size_t which) {
-  const ValueId operand = group.operands[which];
-  const Node& anchor = text.program().graph()[group.anchor];
-  const std::string side = which == 0 ? "m" : "n";
-  const std::string fast = AdjacentVariable(group, operand, side);
-  const std::string slow = fast == "k" ? side : "k";
-  const auto tile = [](const std::string& variable) {
-    return fmt::format("kTile{:c}", std::toupper(variable[0]));
-  };
-  const auto assign = [&](const std::string& offset, const std::string& value) {
-    std::string along = "tile_" + side + (fast == side ? offset : "");
-    if (schedule.tensor_cores && which == 1) along = fmt::format("b_row({})", along);
-    const std::string deep = "tile_k" + (fast == "k" ? offset : "");
-    // Tensor cores read pairs along k, and plain threads read along m and n.
-    if (schedule.tensor_cores)
-      text.Line(fmt::format("{}_tile[{}][{}] = {};", which == 0 ? 'a' : 'b', along, deep,
-                            text.Stored(anchor.operands[which], value)));
-    else
-      text.Line(fmt::format("{}_tile[{}][{}] = {};", which == 0 ? 'a' : 'b', deep, along, value));
-  };
-  text.Open(fmt::format(
-      "for (int cell = threadIdx.x * kVec; cell < {} * kTileK; cell += kThreads * kVec)",
-      tile(side)));
-  text.Line(fmt::format("const int tile_{} = cell / {}, tile_{} = cell % {};", slow, tile(fast),
-                        fast, tile(fast)));
-  text.Declare(slow, fmt::format("first_{0} + tile_{0}", slow));
-  text.Line(fmt::format("const {0} {1} = first_{1} + tile_{1};", text.index_type(), fast));
-  const std::string inside = fmt::format("{} < {}", slow, text.IndexText(group.extents.at(slow)));
-  const std::string length = text.IndexText(group.extents.at(fast));
-  const auto one_by_one = [&] {
-    text.Open("for (int e = 0; e < kVec; ++e)");
-    text.Bind(fast, fast + " + e");
-    text.Line(fmt::format("{} element = 0;", TypeName(group.values[operand].dtype)));
-    text.Open(fmt::format("if ({} && {} + e < {})", inside, fast, length));
-    text.Line(fmt::format("element = {};", text.Expression(operand)));
-    text.Close();
-    assign(" + e", "element");
-    text.Close();
-  };
-  VectorText vector(text, group, schedule.width);
-  if (schedule.width == 1) {
-    one_by_one();
-  } else {
-    text.Branch(
-        [&] {
-          vector.Begin(fast, fast, true);
-          vector.ForEach(std::span(&operand, 1), {},
-                         [&] { assign(" + e", text.Expression(operand)); });
-          const std::string aligned = vector.Condition();
-          return fmt::format("{} && {} + kVec <= {}{}", inside, fast, length,
-                             aligned.empty() ? "" : " && " + aligned);
-        },
-        one_by_one);
-  }
-  text.Close();
-}
-
 void OpenUnrolled(KernelText& text, const std::string& variable, const std::string& count,
                   int step = 1) {
   text.Line("#pragma unroll");
   text.Open(fmt::format("for (int {0} = 0; {0} < {1}; {2})", variable, count,
                         step == 1 ? "++" + variable : fmt::format("{} += {}", variable, step)));
 }
+
+// Emits the statements that copy an operand's tile to shared memory, with zeros beyond the matrix.
+class TileLoad {
+ public:
+  // `which` is 0 for the left operand and 1 for the right. The arguments outlive this.
+  TileLoad(KernelText& text, const Group& group, const MatmulSchedule& schedule, size_t which)
+      : text_(&text),
+        group_(&group),
+        schedule_(&schedule),
+        which_(which),
+        operand_(group.operands[which]),
+        node_(text.program().graph()[group.anchor].operands[which]),
+        side_(which == 0 ? "m" : "n"),
+        fast_(AdjacentVariable(group, operand_, side_)),
+        slow_(fast_ == "k" ? side_ : "k") {}
+
+  void Write() {
+    if (HasUncheckedPath())
+      text_->Branch([&] { return WriteUnchecked(); }, [&] { WriteChecked(); });
+    else
+      WriteChecked();
+  }
+
+ private:
+  static std::string Tile(const std::string& variable) {
+    return fmt::format("kTile{:c}", std::toupper(variable[0]));
+  }
+  [[nodiscard]] int64_t TileSize(const std::string& variable) const {
+    if (variable == "k") return schedule_->tile_k;
+    return variable == "m" ? schedule_->tile_m : schedule_->tile_n;
+  }
+  std::string Extent(const std::string& variable) {
+    return text_->IndexText(group_->extents.at(variable));
+  }
+
+  // A tile inside the matrix needs no bounds checks, so a thread can issue all its loads at once.
+  // That path repeats the operand's code and holds its vectors in registers, so both must be small.
+  [[nodiscard]] bool HasUncheckedPath() const {
+    constexpr int64_t kMostVectors = 8;
+    const Target& target = text_->program().target();
+    const int64_t step = schedule_->threads() * schedule_->width;
+    const int64_t elements = TileSize(slow_) * TileSize(fast_);
+    return !target.is_host() && schedule_->width > 1 && step >= TileSize(fast_) &&
+           step <= elements && elements <= step * kMostVectors &&
+           target.LargestTimed(group_->extents.at(side_)) >= TileSize(side_) &&
+           group_->values.Reachable(std::span(&operand_, 1), false).size() <= 2;
+  }
+
+  // Returns the condition under which the statements are correct.
+  std::string WriteUnchecked() {
+    const std::string whole =
+        fmt::format("first_{} + {} <= {} && first_{} + {} <= {}", slow_, Tile(slow_), Extent(slow_),
+                    fast_, Tile(fast_), Extent(fast_));
+    const int64_t rows = schedule_->threads() * schedule_->width / TileSize(fast_);
+    OpenUnrolled(*text_, "step", Tile(slow_), static_cast<int>(rows));
+    DeclarePosition("int(threadIdx.x) * kVec", "step + ");
+    const std::string condition = WriteVector(whole);
+    text_->Close();
+    return condition;
+  }
+
+  void WriteChecked() {
+    text_->Open(fmt::format(
+        "for (int cell = threadIdx.x * kVec; cell < {} * kTileK; cell += kThreads * kVec)",
+        Tile(side_)));
+    DeclarePosition("cell", "");
+    const std::string inside = fmt::format("{} < {}", slow_, Extent(slow_));
+    const std::string length = Extent(fast_);
+    const auto one_by_one = [&] {
+      text_->Open("for (int e = 0; e < kVec; ++e)");
+      text_->Bind(fast_, fast_ + " + e");
+      text_->Line(fmt::format("{} element = 0;", TypeName(group_->values[operand_].dtype)));
+      text_->Open(fmt::format("if ({} && {} + e < {})", inside, fast_, length));
+      text_->Line(fmt::format("element = {};", text_->Expression(operand_)));
+      text_->Close();
+      Assign(Converted("element"));
+      text_->Close();
+    };
+    const std::string whole = fmt::format("{} && {} + kVec <= {}", inside, fast_, length);
+    if (schedule_->width == 1)
+      one_by_one();
+    else
+      text_->Branch([&] { return WriteVector(whole); }, one_by_one);
+    text_->Close();
+  }
+
+  // Declares the coordinates of the tile's element number `cell`, in the tile and in the matrix.
+  void DeclarePosition(const std::string& cell, const std::string& slow_offset) {
+    text_->Line(fmt::format("const int tile_{0} = {1}{2} / {3}, tile_{4} = {2} % {3};", slow_,
+                            slow_offset, cell, Tile(fast_), fast_));
+    text_->Declare(slow_, fmt::format("first_{0} + tile_{0}", slow_));
+    text_->Line(fmt::format("const {0} {1} = first_{1} + tile_{1};", text_->index_type(), fast_));
+  }
+
+  // Copies one vector. Returns `in_bounds` together with the vector's condition of alignment.
+  std::string WriteVector(const std::string& in_bounds) {
+    VectorText vector(*text_, *group_, schedule_->width);
+    vector.Begin(fast_, fast_, true);
+    vector.ForEach(std::span(&operand_, 1), {}, [&] {
+      // The compiler does not remove a conversion to float32 and back.
+      const std::optional<std::string> element = vector.UnconvertedElement(operand_);
+      const Graph& graph = text_->program().graph();
+      const bool copies = schedule_->tensor_cores && element &&
+                          graph[group_->values[operand_].node].dtype == graph[node_].dtype;
+      Assign(copies ? *element : Converted(text_->Expression(operand_)));
+    });
+    const std::string aligned = vector.Condition();
+    return aligned.empty() ? in_bounds : fmt::format("{} && {}", in_bounds, aligned);
+  }
+
+  [[nodiscard]] std::string Converted(const std::string& value) const {
+    return schedule_->tensor_cores ? text_->Stored(node_, value) : value;
+  }
+
+  // Writes element `e` of the current vector to shared memory.
+  void Assign(const std::string& value) {
+    std::string along = "tile_" + side_ + (fast_ == side_ ? " + e" : "");
+    if (schedule_->tensor_cores && which_ == 1) along = fmt::format("b_row({})", along);
+    const std::string deep = fast_ == "k" ? "tile_k + e" : "tile_k";
+    // Tensor cores read pairs along k, and plain threads read along m and n.
+    text_->Line(fmt::format("{}_tile[{}][{}] = {};", which_ == 0 ? 'a' : 'b',
+                            schedule_->tensor_cores ? along : deep,
+                            schedule_->tensor_cores ? deep : along, value));
+  }
+
+  KernelText* text_;
+  const Group* group_;
+  const MatmulSchedule* schedule_;
+  size_t which_;
+  ValueId operand_;
+  NodeId node_;
+  std::string side_;
+  std::string fast_;  // The operand's elements are adjacent along this variable.
+  std::string slow_;
+};
 
 void WritePlainProduct(KernelText& text) {
   if (!text.program().target().is_host()) text.Line("#pragma unroll");
@@ -275,8 +351,8 @@ void WriteMatmulKernel(Program& program, const Group& group, Choices& choices) {
   text.Open(
       fmt::format("for ({} first_k = part * kTileK; first_k < {}; first_k += kParts * kTileK)",
                   index, text.IndexText(group.extents.at("k"))));
-  WriteTileLoad(text, group, schedule, 0);
-  WriteTileLoad(text, group, schedule, 1);
+  TileLoad(text, group, schedule, 0).Write();
+  TileLoad(text, group, schedule, 1).Write();
   if (schedule.threads() > 1) text.Line("__syncthreads();");
   if (schedule.tensor_cores)
     WriteTensorCoreProduct(text, dtype);

@@ -262,7 +262,13 @@ void VectorText::EmitLoad(ValueId load, const std::string& target) {
 
 void VectorText::Reuse(ValueId load, const std::string& source) {
   const Value& value = text_->values()[load];
-  text_->Define(load, text_->Loaded(value.node, source + Subscript(value.indices[0])));
+  elements_[load] = source + Subscript(value.indices[0]);
+  text_->Define(load, text_->Loaded(value.node, elements_[load]));
+}
+
+std::optional<std::string> VectorText::UnconvertedElement(ValueId load) const {
+  const auto found = elements_.find(load);
+  return found == elements_.end() ? std::nullopt : std::optional(found->second);
 }
 
 void VectorText::StageWindowLoad(const Value& window, ValueId load) {

@@ -67,6 +67,8 @@ class VectorText {
   void EmitLoad(ValueId load, const std::string& target = "");
   // Defines a load as the elements of a vector that is already in `source`.
   void Reuse(ValueId load, const std::string& source);
+  // Returns element `e` of a load's vector in the buffer's dtype, or nothing if it has no vector.
+  [[nodiscard]] std::optional<std::string> UnconvertedElement(ValueId load) const;
   // Emits the roots' invariant values and their remaining vector loads.
   void Prepare(std::span<const ValueId> roots);
   // Emits a loop over the elements around `body`, and the stores after it.
@@ -116,6 +118,7 @@ class VectorText {
   std::string variable_;  // The inner variable of the current vector.
   std::string first_;
   std::map<std::string, Index> multiples_;
+  std::map<ValueId, std::string> elements_;
 };
 
 }  // namespace warpsmith::fusion
