@@ -18,6 +18,7 @@ namespace {
 // per_m x per_n of them, and with tensor cores each warp does.
 struct MatmulSchedule {
   bool tensor_cores = false;
+  Dtype dtype = Dtype::kFloat32;  // The operands' values fit this dtype exactly.
   int64_t tile_m = 1, tile_n = 1, tile_k = 1;
   int64_t per_m = 1, per_n = 1;
   int64_t width = 1;
@@ -27,12 +28,31 @@ struct MatmulSchedule {
   }
 };
 
+// Returns the dtype of the buffer from which an operand is loaded unchanged, or nothing.
+std::optional<Dtype> LoadedDtype(const Graph& graph, const Group& group, ValueId operand) {
+  const Value& value = group.values[operand];
+  return value.kind == Value::Kind::kLoad ? std::optional(graph[value.node].dtype) : std::nullopt;
+}
+
+// A float32 product of two widened 16-bit tensors, such as attention's scores, is a 16-bit product
+// that keeps its float32 sums.
+Dtype NarrowestOperandDtype(const Graph& graph, const Group& group) {
+  const Dtype declared = graph[graph[group.anchor].operands[0]].dtype;
+  for (const Dtype narrow : {Dtype::kFloat16, Dtype::kBFloat16})
+    if (declared == Dtype::kFloat32 && LoadedDtype(graph, group, group.operands[0]) == narrow &&
+        LoadedDtype(graph, group, group.operands[1]) == narrow)
+      return narrow;
+  return declared;
+}
+
 MatmulSchedule PickMatmulSchedule(const Program& program, const Group& group, Choices& choices) {
   const Target& target = program.target();
   const bool host = target.is_host();
   const std::string scope = choices.NextScope("tiles");
-  const Dtype dtype = program.graph()[program.graph()[group.anchor].operands[0]].dtype;
-  MatmulSchedule schedule;
+  const Graph& graph = program.graph();
+  const Dtype dtype =
+      host ? graph[graph[group.anchor].operands[0]].dtype : NarrowestOperandDtype(graph, group);
+  MatmulSchedule schedule{.dtype = dtype};
   constexpr int kAmpere = 80;
   if (!host && (dtype == Dtype::kFloat16 || dtype == Dtype::kBFloat16) &&
       ComputeCapability(target.device().architecture).value_or(0) >= kAmpere)
@@ -102,7 +122,7 @@ class TileLoad {
         schedule_(&schedule),
         which_(which),
         operand_(group.operands[which]),
-        node_(text.program().graph()[group.anchor].operands[which]),
+        loaded_(LoadedDtype(text.program().graph(), group, operand_)),
         side_(which == 0 ? "m" : "n"),
         fast_(AdjacentVariable(group, operand_, side_)),
         slow_(fast_ == "k" ? side_ : "k") {}
@@ -135,8 +155,7 @@ class TileLoad {
     const int64_t elements = TileSize(slow_) * TileSize(fast_);
     return !target.is_host() && schedule_->width > 1 && step >= TileSize(fast_) &&
            step <= elements && elements <= step * kMostVectors &&
-           target.LargestTimed(group_->extents.at(side_)) >= TileSize(side_) &&
-           group_->values.Reachable(std::span(&operand_, 1), false).size() <= 2;
+           target.LargestTimed(group_->extents.at(side_)) >= TileSize(side_) && loaded_.has_value();
   }
 
   // Returns the condition under which the statements are correct.
@@ -191,18 +210,18 @@ class TileLoad {
     vector.Begin(fast_, fast_, true);
     vector.ForEach(std::span(&operand_, 1), {}, [&] {
       // The compiler does not remove a conversion to float32 and back.
-      const std::optional<std::string> element = vector.UnconvertedElement(operand_);
-      const Graph& graph = text_->program().graph();
-      const bool copies = schedule_->tensor_cores && element &&
-                          graph[group_->values[operand_].node].dtype == graph[node_].dtype;
-      Assign(copies ? *element : Converted(text_->Expression(operand_)));
+      std::optional<std::string> element;
+      if (schedule_->tensor_cores && loaded_ == schedule_->dtype)
+        element = vector.UnconvertedElement(operand_);
+      Assign(element ? *element : Converted(text_->Expression(operand_)));
     });
     const std::string aligned = vector.Condition();
     return aligned.empty() ? in_bounds : fmt::format("{} && {}", in_bounds, aligned);
   }
 
   [[nodiscard]] std::string Converted(const std::string& value) const {
-    return schedule_->tensor_cores ? text_->Stored(node_, value) : value;
+    if (!schedule_->tensor_cores) return value;
+    return fmt::format("from_float<{}>({})", TypeName(schedule_->dtype), value);
   }
 
   // Writes element `e` of the current vector to shared memory.
@@ -221,7 +240,7 @@ class TileLoad {
   const MatmulSchedule* schedule_;
   size_t which_;
   ValueId operand_;
-  NodeId node_;
+  std::optional<Dtype> loaded_;
   std::string side_;
   std::string fast_;  // The operand's elements are adjacent along this variable.
   std::string slow_;
@@ -294,7 +313,7 @@ void WriteEpilogue(KernelText& text, const Group& group, const MatmulSchedule& s
 void WriteMatmulKernel(Program& program, const Group& group, Choices& choices) {
   const MatmulSchedule schedule = PickMatmulSchedule(program, group, choices);
   const Node& anchor = program.graph()[group.anchor];
-  const Dtype dtype = program.graph()[anchor.operands[0]].dtype;
+  const Dtype dtype = schedule.dtype;
   KernelText text(
       program, group,
       {"a_tile", "b_tile", "a_fragment", "b_fragment", "sums",    "cell",    "element", "tile_m",
@@ -331,7 +350,7 @@ void WriteMatmulKernel(Program& program, const Group& group, Choices& choices) {
   text.Line("// The padding avoids bank conflicts.");
   if (schedule.tensor_cores) {
     program.Include("warpsmith/mma.cuh");
-    text.traffic().UseTensorCores();
+    text.traffic().UseTensorCores(dtype);
     text.Line(fmt::format(
         "__shared__ __align__(16) {} a_tile[kTileM][kTileK + 8], b_tile[kTileN][kTileK + 8];",
         TypeName(dtype)));

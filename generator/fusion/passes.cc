@@ -1,6 +1,7 @@
 #include "generator/fusion/passes.h"
 
 #include <algorithm>
+#include <limits>
 #include <string>
 #include <utility>
 
@@ -77,9 +78,11 @@ bool LibraryNeedsCopy(Graph graph, const Node& product) {
   });
 }
 
-// Returns the number of parts of a reduction of `length` elements that `threads` would share.
+// Returns the number of parts of a reduction of `length` elements that `threads` would share. The
+// default exceeds `affordable` only to fill a quarter of the device, or for accuracy.
 int64_t PickParts(const std::string& scope, int64_t length, int64_t threads, int64_t chain,
-                  const Target& target, Choices& choices) {
+                  const Target& target, Choices& choices,
+                  int64_t affordable = std::numeric_limits<int64_t>::max()) {
   constexpr int64_t kShortestPart = 32;
   const int64_t least = std::min(kMaxParts, chain / kLongestChain);
   const int64_t wanted = std::max(least, target.Parallelism() / std::max<int64_t>(threads, 1));
@@ -87,8 +90,8 @@ int64_t PickParts(const std::string& scope, int64_t length, int64_t threads, int
   const std::vector<int64_t> values =
       PowersOfTwo(1, std::min({kMaxParts, length / kShortestPart, wanted * 4}));
 
-  return choices.PickNumber(scope + ".parts", values,
-                            std::min(wanted, std::max(least, chain / 16)));
+  const int64_t most = std::min(wanted, std::max(affordable, wanted / 4));
+  return choices.PickNumber(scope + ".parts", values, std::max(least, std::min(most, chain / 16)));
 }
 
 NodeId FinishParts(Graph& graph, Node partial, int64_t parts, const std::string& operation) {
@@ -136,9 +139,16 @@ NodeId ChooseMatmul(Graph& graph, const Node& product, bool has_epilogue, const 
   }
   Node tiled = product;
   tiled.operands.resize(2);
-  constexpr int64_t kResultsPerThread = 16;
-  const int64_t parts = PickParts(
-      scope, k / 4, target.Typical(Product(product.shape)) / kResultsPerThread, k, target, choices);
+  // A narrow product is padded to the narrowest tile, in which a thread has half as many results.
+  constexpr int64_t kNarrowestTile = 16;
+  const int64_t narrow = std::max<int64_t>(std::min(m, n), 1);
+  const int64_t results = target.Typical(Product(product.shape));
+  const int64_t threads =
+      narrow <= kNarrowestTile ? results / narrow * kNarrowestTile / 8 : results / 16;
+  // Each part writes and reads a float32 result. Together they may add 1/32 to the operands' bytes.
+  const int64_t operand_bytes = (m + n) * k * static_cast<int64_t>(SizeOf(product.dtype));
+  const int64_t affordable = operand_bytes / 32 / std::max<int64_t>(8 * m * n, 1);
+  const int64_t parts = PickParts(scope, k / 4, threads, k, target, choices, affordable);
   return AddBias(graph, parts > 1 ? FinishParts(graph, tiled, parts, "sum") : graph.Add(tiled),
                  product);
 }

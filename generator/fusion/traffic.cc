@@ -82,7 +82,8 @@ Traffic TrafficCounter::Total(std::string name) const {
   (tensor_cores_ ? traffic.product_flops : traffic.flops) +=
       2 *
       Elements({extents.at("batch"), extents.at("m"), extents.at("n"), extents.at("k")}, *target_);
-  traffic.product_dtype = (*graph_)[(*graph_)[group_->anchor].operands[0]].dtype;
+  traffic.product_dtype =
+      tensor_cores_.value_or((*graph_)[(*graph_)[group_->anchor].operands[0]].dtype);
   return traffic;
 }
 

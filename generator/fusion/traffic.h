@@ -6,6 +6,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -42,7 +43,7 @@ class TrafficCounter {
   void CountUpdates(const Store& store);
   // Ignores all later statements, which belong to the path for other sizes.
   void Stop() { stopped_ = true; }
-  void UseTensorCores() { tensor_cores_ = true; }
+  void UseTensorCores(Dtype operands) { tensor_cores_ = operands; }
 
   [[nodiscard]] Traffic Total(std::string name) const;
 
@@ -54,7 +55,7 @@ class TrafficCounter {
   const Target* target_;
   int pass_ = 0;
   bool stopped_ = false;
-  bool tensor_cores_ = false;
+  std::optional<Dtype> tensor_cores_;
   double updated_bytes_ = 0;
   std::set<std::pair<int, ValueId>> emitted_;
 };

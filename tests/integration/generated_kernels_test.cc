@@ -626,23 +626,27 @@ __device__ void mma_m16n8k16_bf16(float (&d)[4], const unsigned (&a)[4], const u
               half_of(__shfl_sync(~0u, b[k / 8], (thread * 2 + i % 2) * 4 + k % 8 / 2), k);
 })";
 
+// The sizes give tiles inside the matrix and across its edges. A float32 product of widened
+// operands uses tensor cores too.
 TEST(GeneratedKernels, TensorCoreProductsMatchWithAnEmulatedInstruction) {
   const Index m = Index::Dimension("b");
   const Index k = Index::Dimension("c");
-  for (const bool transposed : {false, true}) {
+  for (const auto& [transposed, dtype] :
+       {std::pair(false, Dtype::kBFloat16), {true, Dtype::kBFloat16}, {false, Dtype::kFloat32}}) {
     Graph graph;
     const NodeId x = graph.Input("x", Dtype::kBFloat16, {m, k});
     const NodeId weight = transposed
-                              ? graph.Permute(graph.Input("w", Dtype::kBFloat16, {24, k}), {1, 0})
-                              : graph.Input("w", Dtype::kBFloat16, {k, 24});
-    graph.AddOutput(
-        "y", graph.Pointwise("tanh", {graph.Cast(graph.Matmul(x, weight), Dtype::kFloat32)}));
+                              ? graph.Permute(graph.Input("w", Dtype::kBFloat16, {72, k}), {1, 0})
+                              : graph.Input("w", Dtype::kBFloat16, {k, 72});
+    const NodeId product = graph.Matmul(graph.Cast(x, dtype), graph.Cast(weight, dtype));
+    graph.AddOutput("y", graph.Pointwise("tanh", {graph.Cast(product, Dtype::kFloat32)}));
     const TestProblem problem =
-        ProblemOf(graph, {{"a", 1}, {"b", 32}, {"c", transposed ? 256 : 32}});
+        ProblemOf(graph, {{"a", 1}, {"b", 32}, {"c", transposed ? 256 : 72}});
     std::string source = SourceWith(problem, SmallGpu(), Choices());
     ExpectLaunchableOnAGpu(problem, source, "sm_80");
     const std::string include = "#include <warpsmith/mma.cuh>";
     ASSERT_THAT(source, HasSubstr(include));
+    EXPECT_THAT(source, HasSubstr("first_n + kTileN <= "));
     ExpectCorrect(problem, source.replace(source.find(include), include.size(), kEmulatedMma));
   }
 }
