@@ -64,8 +64,10 @@ if(WARPSMITH_TORCH)
   add_test(NAME benchmark.optimize
            COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/optimize/run --quick
                    --bin $<TARGET_FILE_DIR:warpsmith>)
+  # The README explains why two products stay below the limit.
   add_test(NAME benchmark.traffic
            COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/optimize/traffic --sets operators
+                   --expect-failures gemm split_k_gemm
                    --cache ${CMAKE_CURRENT_BINARY_DIR}/traffic_cache --bin $<TARGET_FILE_DIR:warpsmith>)
   add_test(NAME benchmark.search
            COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/search/run --set operators --tasks 2

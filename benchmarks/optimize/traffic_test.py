@@ -194,8 +194,7 @@ def test_a_cached_result_follows_the_content_of_its_files(tmp_path):
     [
         ({"ours": 110}, 0),
         ({"ours": 112}, 1),
-        ({"ours": 400, "with_library": 100}, 0),
-        ({"ours": 400, "with_library": 112}, 1),
+        ({"ours": 112, "with_library": 100}, 1),
     ],
 )
 def test_the_exit_status_requires_nine_tenths_of_inductors_speed(times, status, capsys):
@@ -209,3 +208,4 @@ def test_the_exit_status_requires_nine_tenths_of_inductors_speed(times, status, 
     }
     assert traffic.check_operators([row | {"task": "slow"}]) == status
     assert ("slow reaches 0.89" in capsys.readouterr().err) == bool(status)
+    assert traffic.check_operators([row | {"task": "slow"}], expected=["slow"]) == 1 - status
