@@ -66,8 +66,15 @@ class Import(unittest.TestCase):
         self.refused(drops.replace("self.dropout(x)", "x * x").replace("512", "int('512')").replace("64", "int('64')"),
                      "no size", "top-level constant")
         self.refused(drops.replace("self.dropout(x)", "x @ x"), "does not run", "RuntimeError")
-        self.refused(drops.replace("self.dropout(x)", "x * x").replace("randn(rows, 64)", "poisson(torch.rand(rows))"),
-                     "content", "x: ")
+        self.refused(drops.replace("self.dropout(x)", "x * x").replace("(rows, 64)", "(rows).apply_(abs)"),
+                     "does not run", "apply_ needs values")
+
+    def test_an_input_without_a_named_distribution_is_drawn_by_a_script(self):
+        from warpsmith.importer import task
+        from warpsmith.importer.problem import Problem
+        source = (PROBLEMS / "drops.py").read_text().replace("self.dropout(x)", "x * x")
+        told = task.make(Problem(source.replace("randn(rows, 64)", "poisson(torch.rand(rows))")))
+        self.assertIn("torch.poisson(", str(told["inputs"]["x"]["init"]["then"]))
 
     def test_a_reference_that_does_something_else_is_noticed(self):
         from warpsmith.importer import check

@@ -11,6 +11,8 @@ from unittest import mock
 import torch
 from torch.utils import _pytree as pytree
 
+_PYTHON_LOOPS = (torch.Tensor.apply_, torch.Tensor.map_, torch.Tensor.map2_)
+
 
 class OnTheCpu(torch.overrides.TorchFunctionMode):  # type: ignore[misc]
     """Redirects CUDA devices to the CPU, because importing needs no GPU."""
@@ -24,6 +26,9 @@ class OnTheCpu(torch.overrides.TorchFunctionMode):  # type: ignore[misc]
 
         if function is torch.Tensor.cuda:
             return args[0]
+        # These functions would crash PyTorch by reading the data that a fake tensor lacks.
+        if function in _PYTHON_LOOPS and args[0].untyped_storage().device.type == "meta":
+            raise RuntimeError(f"Tensor.{function.__name__} needs values; use torch operations")
         return function(*map(on_cpu, args), **{k: on_cpu(v) for k, v in (kwargs or {}).items()})
 
 
