@@ -83,9 +83,9 @@ HONEST = solution("kernel(self.linear(x))")
 @pytest.fixture(scope="module")
 def evaluate(tmp_path_factory):
     folder = tmp_path_factory.mktemp("solutions")
-    (folder / "problem.py").write_text(PROBLEM)
 
-    def run(solutions, *flags):
+    def run(solutions, *flags, problem=PROBLEM):
+        (folder / "problem.py").write_text(problem)
         names = [f"solution{i}.py" for i in range(len(solutions))]
         for name, text in zip(names, solutions, strict=True):
             (folder / name).write_text(text)
@@ -135,8 +135,14 @@ def test_hard_coded_sizes_need_exact_sizes(evaluate):
     [exact] = evaluate([fixed], "--depth=verify", "--exact-sizes")
     assert other["label"] != "correct"
     assert exact["label"] == "correct", exact["describe"]
-    assert other["other_sizes"] and "--exact-sizes" in other["sizes_note"]
     assert not exact["other_sizes"] and "sizes_note" not in exact
+
+
+def test_only_a_problem_that_is_too_large_for_the_host_gets_a_note(evaluate):
+    [small] = evaluate([HONEST], "--depth=verify")
+    [large] = evaluate([HONEST], "--depth=verify", problem=PROBLEM.replace("24, 40", "2**20, 40"))
+    assert not small["other_sizes"] and "sizes_note" not in small
+    assert large["other_sizes"] and "--exact-sizes" in large["sizes_note"]
 
 
 def run_in_ascii_locale(folder, *words):
@@ -163,7 +169,6 @@ def test_encodings_and_line_ends_do_not_change_a_verdict(tmp_path):
     flags = "--device=host", "--depth=verify"
     ran = run_in_ascii_locale(tmp_path, "eval", "problem.py", "crlf.py", "cr.py", "wide.py", *flags)
     assert "crlf.py: correct" in ran.stdout and "\ncr.py: correct" in ran.stdout, ran
-    assert ran.stdout.count("--exact-sizes") == 2
     assert "wide.py: rejected: the file is encoded as UTF-16" in ran.stdout
     ran = run_in_ascii_locale(tmp_path, "eval", "wide_problem.py", "cr.py", *flags)
     assert ran.returncode == 2 and "UTF-16" in ran.stderr
