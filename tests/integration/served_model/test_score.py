@@ -276,6 +276,10 @@ def test_a_sampled_answer_names_its_mode_on_the_host(folder):
     solutions = ROOT / "suites/solutions"
     write({"problems/swish.py": (solutions / "problems/swish.py").read_text()})
     source = (solutions / "triton/swish_tuned_restores.py").read_text()
+    # Triton's interpreter takes milliseconds per program, so small blocks would miss its deadline.
+    source = source.replace('"BLOCK": 128', '"BLOCK": 16384').replace(
+        '"BLOCK": 512', '"BLOCK": 32768'
+    )
     reply = ("says", f"```python\n{source}```")
     server = ScriptedServer(lambda _, request: CARDS if request["path"] == "/v1/models" else reply)
     words = [f"--url={server.url}", "--device=host", "--against=eager", "--host-code=direct"]
