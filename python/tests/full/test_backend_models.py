@@ -48,7 +48,7 @@ def optimized(model, call):
             one.region,
             "host",
             dict.fromkeys(one.region.dims, (1, 999)),
-            {"judged": {"candidate": ""}},
+            {"judged": {"candidate": "", "task": {}}},
         )
         for one in found.regions
         if not one.is_whole_graph

@@ -81,7 +81,7 @@ class ScriptedModel:
         contents = [
             r"<tool_response>\nit compiles.*\n</tool_response>",
             r".*Outcome: wrong_output.*Fix the error.*",
-            r"<tool_response>\ncorrect.* us, PyTorch .*\n</tool_response>",
+            r"<tool_response>\ncorrect.* us.*, PyTorch .*\n</tool_response>",
         ]
         pattern = "".join(opening + content + closing for content in contents)
         text = self.tokenizer.decode(masked)
