@@ -11,6 +11,7 @@ import re
 import secrets
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 from pathlib import Path
@@ -93,12 +94,13 @@ class LocalPods:
 
     def _launch(self, pod: str, container: Object) -> subprocess.Popen[bytes]:
         self._mount(pod, container)
+        fields = {"metadata.name": f"warpsmith-{pod}", "spec.nodeName": socket.gethostname()}
         env = {}
         for each in container.get("env", []):
             if secret := each.get("valueFrom", {}).get("secretKeyRef"):
                 env[each["name"]] = (self.secrets / secret["name"] / secret["key"]).read_text()
-            elif each.get("valueFrom") == {"fieldRef": {"fieldPath": "metadata.name"}}:
-                env[each["name"]] = f"warpsmith-{pod}"
+            elif field := each.get("valueFrom", {}).get("fieldRef"):
+                env[each["name"]] = fields[field["fieldPath"]]
             else:
                 env[each["name"]] = self._localize(each["value"], pod, container)
         # A program has the same name as its Service, so only the arguments are localized.
