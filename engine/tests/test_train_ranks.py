@@ -218,7 +218,9 @@ def test_minibatches_and_rejection_do_not_depend_on_the_ranks(one: Client, two: 
     settings = {"minibatches": 4, "mismatch_min_ratio": 0.7, "mismatch_max_ratio": 1.1}
     expected = one.update_merged(samples, **settings)
     assert 0 < expected["rejected_samples"] < len(samples)
-    assert two.update_merged(samples, **settings) == pytest.approx(expected, abs=1e-4)
+    metrics = two.update_merged(samples, **settings)
+    assert metrics.pop("rejected_replies") == expected.pop("rejected_replies")
+    assert metrics == pytest.approx(expected, abs=1e-4)
     assert_same_training(two.tensors(), one.tensors())
 
 
