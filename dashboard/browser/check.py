@@ -92,6 +92,9 @@ def main():
 
         (house.house / "tokens").write_text(TOKENS)
         look(house.gateway("gateway-2", "--tokens", str(house.house / "tokens")), "token", pictures, "reader" * 6, "operator" * 6)
+        # The page has drained this worker. Redis is reported as full only after it refuses a worker's episode.
+        assert house.processes["worker-1"].wait(timeout=120) == 0
+        house.start(binaries, "worker-1")
 
         house.submit("grammar", 100_000)
         house.submit("random", 100, device="cuda")
