@@ -18,7 +18,7 @@ from exactly_once import check_consumed_once
 from helm_release import LEARNER, MODELS_CLAIM, SMALL_VALUES, Release
 from local_pods import BIN
 from rendering import Object, example, merged
-from tiny_training import EVALUATIONS, PRETRAINING, RUN, SUITE, TIMEOUT_S, write_run
+from tiny_training import PRETRAINING, RUN, SUITE, TIMEOUT_S, check_budget_spent, write_run
 
 from cluster_up import cluster_up
 from processes import await_
@@ -118,7 +118,7 @@ def test_training_loses_nothing_when_each_pod_is_deleted_once(registry: str, tmp
         await_run(f"two steps after {name}", lambda run, s=step: run["version"]["step"] >= s + 2)
 
     run = await_run("the end", lambda run: run["ended_at_ms"])
-    assert (run["state"], run["finished_evaluations"]) == ("complete", EVALUATIONS)
+    check_budget_spent(run)
     assert run["trajectories_consumed"] == run["trajectories_accepted"]
     assert b"received a command" in kubectl("logs", "warpsmith-trainer-0"), "no second rank ran"
     RELEASE.copy_results(tmp_path / "results")

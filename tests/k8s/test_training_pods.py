@@ -15,7 +15,7 @@ from files_test import panels
 from local_pods import BIN, LocalPods
 from programs import program
 from rendering import Object, example, render
-from tiny_training import EVALUATIONS, PRETRAINING, RUN, SUITE, TIMEOUT_S, write_run
+from tiny_training import PRETRAINING, RUN, SUITE, TIMEOUT_S, check_budget_spent, write_run
 
 from processes import await_, die_with_parent, free_port
 
@@ -121,7 +121,7 @@ def test_training_loses_nothing_when_each_pod_is_deleted_once(release: Release) 
             f"two steps after {pod}", lambda run, step=step: run["version"]["step"] >= step + 2
         )
     run = release.await_run("the end", lambda run: run["ended_at_ms"])
-    assert (run["state"], run["finished_evaluations"]) == ("complete", EVALUATIONS)
+    check_budget_spent(run)
     assert (release.folder / "trainer-0.log").read_text().count("received a command") >= 3
 
     for component in ("coordinator", "learner"):

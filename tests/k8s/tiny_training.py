@@ -3,10 +3,11 @@
 from pathlib import Path
 
 import yaml
-from rendering import ROOT
+from rendering import ROOT, Object
 
 SUITE, RUN = "two.yaml", "run.yaml"
 EVALUATIONS = 480
+TURNS = 2
 PRETRAINING = "--steps=300"
 TIMEOUT_S = 1800  # This only guards against hangs.
 
@@ -18,5 +19,13 @@ def write_run(folder: Path, evaluations: int = EVALUATIONS) -> None:
     (folder / SUITE).write_text(yaml.safe_dump(suite, sort_keys=False))
     spec = yaml.safe_load((ROOT / "suites/runs/tiny.yaml").read_text())
     spec.update(suites=[SUITE], budget={"evaluations": evaluations}, device="host")
-    spec["algorithm"].update(group=4, batch_episodes=4)
+    spec["algorithm"].update(turns=TURNS, group=4, batch_episodes=4)
     (folder / RUN).write_text(yaml.safe_dump(spec))
+
+
+def check_budget_spent(run: Object) -> None:
+    """Checks that every episode of the budget ended, and that only masked turns shortened any."""
+    assert (run["state"], run["trajectories_accepted"]) == ("complete", EVALUATIONS // TURNS), run
+    # A noisy timing masks a turn, which ends its episode.
+    omitted = EVALUATIONS - run["finished_evaluations"]
+    assert 0 <= omitted <= run["infrastructure_evaluations"] * (TURNS - 1), run
