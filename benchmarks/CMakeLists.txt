@@ -1,4 +1,4 @@
-# Only the target `benchmarks` builds these programs, so the tests that run them have the label `full`.
+# The target `all` omits these programs, so the tests that run them have the label `full`.
 
 warpsmith_library(benchmark_fixtures SRCS fixtures.cc DEPS model suite)
 target_compile_definitions(warpsmith_benchmark_fixtures PRIVATE
