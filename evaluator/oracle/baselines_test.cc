@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <fstream>
 #include <functional>
+#include <limits>
 
 #include "common/runtime/files.h"
 #include "common/suite/task_shapes.h"
@@ -149,6 +150,32 @@ TEST(Baselines, ANoisyTieWithTheCompilerGetsMoreRounds) {
   ASSERT_THAT(Names(correct), ElementsAre("eager", "compile"));
   EXPECT_EQ(correct.measurements[1].comparison, Comparison::kTie);
   EXPECT_EQ(correct.measurements[1].validity, Validity::kValid);
+}
+
+TEST(Baselines, MoreTimingAttemptsOutlastNoiseThatMasksAResult) {
+  double* time_us = nullptr;
+  int noisy_runs = std::numeric_limits<int>::max();
+  int runs = 0;
+  const auto with_attempts = [&](int attempts) {
+    runs = 0;
+    auto eager = std::make_unique<Clocked>("eager", [&](int) {
+      ++runs;
+      *time_us = runs > noisy_runs ? 200 : 100 << (runs / 4 % 7);
+    });
+    auto oracle = std::make_unique<OracleUnderTest>(
+        BaselineKinds{.eager = std::move(eager), .others = {}}, attempts);
+    time_us = &oracle->device().time_us;
+    *time_us = 200;
+    return oracle;
+  };
+  ASSERT_EQ(with_attempts(0)->Label(Claiming(100), Depth::kScreen), "infrastructure(too_noisy)");
+
+  noisy_runs = runs;
+  const auto patient = with_attempts(5);
+  ASSERT_EQ(patient->Label(Claiming(100), Depth::kScreen), "correct") << patient->Story();
+  const Measurement measurement = patient->Get<Correct>().measurements.at(0);
+  EXPECT_EQ(measurement.attempt, 3);
+  EXPECT_EQ(measurement.validity, Validity::kValid);
 }
 
 TEST(Baselines, OtherDepthsTimeAgainstEagerOnly) {

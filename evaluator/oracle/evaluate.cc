@@ -112,11 +112,12 @@ Ending WhyNot(const Measurement& measurement) {
 }  // namespace
 
 Judge::Judge(OracleDevice& device, RunnerLink& runner, const BaselineKinds& baselines,
-             const AskForRecording& ask, const PreparationOptions& preparation)
+             const AskForRecording& ask, const PreparationOptions& preparation, int timing_attempts)
     : device_(device),
       runner_(runner),
       baselines_(baselines),
       ask_(ask),
+      timing_attempts_(timing_attempts),
       prepared_(
           preparation, device, [this] { FreeLargeBuffers(device_, runner_); },
           [this] { runner_.KeepAlive(); }) {}
@@ -153,6 +154,7 @@ Outcome Judge::Run(const EvaluateRequest& request, PartTimes& parts, EvaluateRep
   if (!request.compiled.direct_source.empty())
     steps.rules = DirectTimingRulesFor(device_.facts().kind);
   KeepOneCase(CasesOf(request.task, device_.facts().kind), request.only_case, steps);
+  if (timing_attempts_ > 0) steps.attempts = timing_attempts_;
   steps.baselines = request.baselines;
   if (request.extra.graph) steps.baselines.emplace_back("graph");
   steps.extra = request.extra;

@@ -18,9 +18,9 @@ namespace warpsmith {
 
 class Judge {
  public:
-  // All must outlive it.
+  // All must outlive it. A positive `timing_attempts` replaces EvaluationSteps::attempts.
   Judge(OracleDevice& device, RunnerLink& runner, const BaselineKinds& baselines,
-        const AskForRecording& ask, const PreparationOptions& preparation);
+        const AskForRecording& ask, const PreparationOptions& preparation, int timing_attempts);
 
   // Never fails otherwise than by an outcome. Everything is drawn from the request's seed.
   EvaluateReply Evaluate(const EvaluateRequest& request);
@@ -36,6 +36,7 @@ class Judge {
   RunnerLink& runner_;
   const BaselineKinds& baselines_;
   const AskForRecording& ask_;
+  const int timing_attempts_;
   PreparationCache prepared_;
   std::list<std::unique_ptr<KnownTask>> known_;  // the last used first
 };

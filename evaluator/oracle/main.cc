@@ -19,6 +19,7 @@
 #include <malloc.h>
 
 #include <charconv>
+#include <cstdint>
 #include <cstdlib>
 #include <filesystem>
 #include <iostream>
@@ -107,18 +108,18 @@ BaselineKinds BaselinesOf(const DeviceFacts& device, const std::filesystem::path
   return kinds;
 }
 
-// Returns the limit in bytes, or 0 if there is none.
-Result<int64_t> DeviceMemoryLimit() {
-  const char* variable = std::getenv(kDeviceMemoryVariable);
+// Returns 0 if the variable is unset or empty. `expected` describes its values in an error.
+Result<int32_t> IntegerVariable(const char* name, int32_t least, int32_t most,
+                                const char* expected) {
+  const char* variable = std::getenv(name);
   const std::string_view text = variable == nullptr ? "" : variable;
   if (text.empty()) return 0;
-  int32_t mib = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), mib);
-  if (error != std::errc() || end != text.end() || mib <= 0)
-    return Fail(ErrorCode::kInvalidInput, std::string(kDeviceMemoryVariable) +
-                                              " must be a positive number of MiB, not `" +
-                                              std::string(text) + "`");
-  return int64_t{mib} << 20;
+  int32_t value = 0;
+  const auto [end, error] = std::from_chars(text.begin(), text.end(), value);
+  if (error != std::errc() || end != text.end() || value < least || value > most)
+    return Fail(ErrorCode::kInvalidInput,
+                std::string(name) + " must be " + expected + ", not `" + variable + "`");
+  return value;
 }
 
 // The exit status; kInvalidInput: the command line.
@@ -142,8 +143,13 @@ Result<int> Run(int argc, char** argv) {
     preparation.folder.clear();
   RaiseLimits();
   FrameSocket supervisor(std::move(fd));
-  const Result<int64_t> memory_limit = DeviceMemoryLimit();
-  auto device = memory_limit.and_then([&](int64_t) { return Open(kind, index); });
+  const Result<int32_t> memory_mib =
+      IntegerVariable(kDeviceMemoryVariable, 1, INT32_MAX, "a positive number of MiB");
+  const Result<int32_t> timing_attempts =
+      IntegerVariable("WARPSMITH_TIMING_ATTEMPTS", 3, 100, "a number from 3 to 100");
+  auto device = (memory_mib ? timing_attempts : memory_mib).and_then([&](int32_t) {
+    return Open(kind, index);
+  });
   if (!device) {
     const OracleFailed failed{InfrastructureKind::kDriver, device.error().message};
     (void)supervisor.Send(Encode(FromOracle(failed)), {}, std::chrono::seconds(10));
@@ -154,7 +160,7 @@ Result<int> Run(int argc, char** argv) {
   // of its own needs a core to launch from.
   ConfigureTorch(TraitsOf(kind).shares_host_cores ? LaneCores() : 1);
   if (std::getenv(kCountWorkVariable) != nullptr) CountOperatorTraffic();
-  MeteredDevice metered(**device, *memory_limit);
+  MeteredDevice metered(**device, int64_t{*memory_mib} << 20);
   if (flags.Has("--python-references")) RETURN_IF_ERROR(EnablePythonReferences(metered));
   // Only now: a driver that starts may have to start programs of its own.
   Confinement confinement = LibrariesAndDevices();
@@ -163,7 +169,7 @@ Result<int> Run(int argc, char** argv) {
   const SandboxReport sandbox = Confine(confinement);
   if (flags.Has("--announce")) sandbox.Log();
   OracleServer server(std::move(supervisor), metered, kRelease,
-                      BaselinesOf((*device)->facts(), packages), {}, preparation);
+                      BaselinesOf((*device)->facts(), packages), {}, preparation, *timing_attempts);
   const Status served = server.Serve();
   if (!served) LogError("stopped", {{"why", served.error().message}});
   return served ? 0 : ExitStatus(served.error().code);

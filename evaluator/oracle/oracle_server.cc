@@ -76,7 +76,7 @@ Status OracleServer::Serve() {
   const AskForRecording ask = [this](const RecordRequest& request) {
     return AskSupervisorToRecord(request);
   };
-  Judge judge(device_, link, baselines_, ask, preparation_);
+  Judge judge(device_, link, baselines_, ask, preparation_, timing_attempts_);
   OracleReady ready{device_.facts()};
   ready.device.evaluator = release_;
   Status state = Tell(ready);

@@ -21,13 +21,14 @@ class OracleServer {
   // `release`: of this program, for the record.
   OracleServer(FrameSocket supervisor, OracleDevice& device, std::string release,
                BaselineKinds baselines, RunnerLinkOptions options = {},
-               PreparationOptions preparation = {})
+               PreparationOptions preparation = {}, int timing_attempts = 0)
       : supervisor_(std::move(supervisor)),
         device_(device),
         baselines_(std::move(baselines)),
         release_(std::move(release)),
         options_(options),
-        preparation_(std::move(preparation)) {}
+        preparation_(std::move(preparation)),
+        timing_attempts_(timing_attempts) {}
 
   // Says OracleReady and serves until the supervisor hangs up, which is no error. A runner that is
   // attached while one is in use replaces it once that is discarded.
@@ -46,6 +47,7 @@ class OracleServer {
   const std::string release_;
   RunnerLinkOptions options_;
   const PreparationOptions preparation_;
+  const int timing_attempts_;
   std::deque<EvaluateRequest> requests_;
   std::map<uint64_t, Task> tasks_;  // by the supervisor's numbers
   std::optional<AttachedRunner> spare_;

@@ -253,5 +253,8 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   set_tests_properties(TrainedModel.LearnsAndSurvivesKills PROPERTIES
     LABELS integration TIMEOUT 2400 COST 500)  # It starts first, so that other tests run beside it.
   set_tests_properties(TrainedModel.ChaosThreeHostsAndAPretrainedModel PROPERTIES LABELS full TIMEOUT 7200 RUN_SERIAL TRUE)
+  # These tests expect a verdict for every kernel, although other tests share their cores.
+  set_property(TEST Agents.RealAndHostile Agents.OptimizeAndOtherForms TrainedModel.LearnsAndSurvivesKills
+    TrainedModel.ChaosThreeHostsAndAPretrainedModel APPEND PROPERTY ENVIRONMENT WARPSMITH_TIMING_ATTEMPTS=30)
 endif()
 warpsmith_test(discovery_test SRCS discovery_test.cc DEPS coordinator_core learner_core serving_core)

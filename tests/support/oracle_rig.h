@@ -77,18 +77,20 @@ inline FakeBehaviour Claiming(double us, std::function<void(const FakeRun&)> ker
 // The supervisor's side: gives out runners, kills them at their limits, keeps what it was told.
 class OracleUnderTest {
  public:
-  explicit OracleUnderTest(BaselineKinds baselines = {.eager = EagerBaseline(), .others = {}}) {
+  explicit OracleUnderTest(BaselineKinds baselines = {.eager = EagerBaseline(), .others = {}},
+                           int timing_attempts = 0) {
     auto ends = FrameSocket::MakePair();
     supervisor_ = std::move(ends->first);
-    thread_ =
-        std::thread([this, end = std::move(ends->second), kinds = std::move(baselines)]() mutable {
-          UseVirtualClockInThisThread();
-          ConfigureTorch(1);
-          OracleServer server(
-              std::move(end), device_, "the tests", std::move(kinds),
-              {.grace = std::chrono::milliseconds(300), .profile = std::chrono::milliseconds(500)});
-          served_ = server.Serve().has_value();
-        });
+    thread_ = std::thread([this, timing_attempts, end = std::move(ends->second),
+                           kinds = std::move(baselines)]() mutable {
+      UseVirtualClockInThisThread();
+      ConfigureTorch(1);
+      OracleServer server(
+          std::move(end), device_, "the tests", std::move(kinds),
+          {.grace = std::chrono::milliseconds(300), .profile = std::chrono::milliseconds(500)}, {},
+          timing_attempts);
+      served_ = server.Serve().has_value();
+    });
     EXPECT_TRUE(std::holds_alternative<OracleReady>(Hear()));
   }
   ~OracleUnderTest() {
