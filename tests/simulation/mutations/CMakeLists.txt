@@ -41,7 +41,8 @@ add_custom_target(planted)
 function(planted_program name)
   add_executable(${name} EXCLUDE_FROM_ALL ${ARGN})
   target_link_libraries(${name} PRIVATE ${cores})
-  set_target_properties(${name} PROPERTIES
+  # The tests' objects use the code of their precompiled header.
+  set_target_properties(${name} PROPERTIES WARPSMITH_LINKS_PRECOMPILED_CODE "${WARPSMITH_PRECOMPILED_CODE}"
     LINKER_LANGUAGE CXX RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
   add_dependencies(planted ${name})
 endfunction()
