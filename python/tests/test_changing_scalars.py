@@ -27,6 +27,22 @@ def test_the_compilers_cache_supplies_no_graph_with_an_earlier_float():
         assert_close(fast(x, scale), product(x, scale))
 
 
+@pytest.mark.parametrize("use", ["remainder", "power"])
+def test_gradients_follow_an_integer_that_pytorch_cannot_keep_symbolic(use):
+    def step(module, value):
+        result = module(x, value)
+        return result, torch.autograd.grad(result.sum(), x)
+
+    def backend(graph, inputs):
+        internals.note_frame()
+        return internals.run_eagerly(graph, inputs, lambda one, _: internals.eager_function(one))
+
+    plain = ScalarUser(torch.nn.Identity(), use, "argument")
+    fast, x = torch.compile(plain, backend=backend), torch.randn(4, 4, requires_grad=True)
+    for value in SCALAR_VALUES["int"]:
+        assert_close(step(fast, value), step(plain, value))
+
+
 @pytest.mark.parametrize(
     ("use", "graphs"), [("beside_alpha", 4), ("remainder", 4), ("quotient", 2)]
 )

@@ -117,6 +117,11 @@ def test_a_checkpoints_result_still_equals_its_maximum(tmp_path):
     check([259], tmp_path)
 
 
+def test_a_group_norm_reads_a_gradient_whose_strides_differ_from_the_trace(tmp_path):
+    assert RandomScalarUser(92).names[2:5] == ["group_norm", "pair", "slope"]
+    check([92], tmp_path, RandomScalarUser)
+
+
 @pytest.mark.parametrize("first", range(0, 300, GROUP))
 def test_many_modules(first, tmp_path):
     check(range(first, first + GROUP), tmp_path, RandomScalarUser)

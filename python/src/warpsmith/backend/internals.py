@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import functools
 import itertools
+import operator
 import weakref
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
@@ -245,7 +246,9 @@ def _needs_constant(node: Any) -> bool:
         user.target in tensorify.SUPPORTED_OPS and user.kwargs and node in user.args
         for user in node.users
     )
-    return loses_keywords or bool(node.users) and not _is_arithmetic(value.node.expr)
+    term = value.node.expr
+    has_remainder = isinstance(value, torch.SymFloat) and term.has(symbolic_functions.PythonMod)
+    return loses_keywords or bool(node.users) and (has_remainder or not _is_arithmetic(term))
 
 
 def _tensorify_safely(module: Any, shape_env: Any, fake_mode: Any) -> None:
@@ -258,6 +261,20 @@ def _tensorify_safely(module: Any, shape_env: Any, fake_mode: Any) -> None:
     tensorify.tensorify_python_scalars(module, shape_env, fake_mode)
     for symbol in sorted(symbols, key=str):
         shape_env.evaluate_expr(symbol)
+
+
+def _fix_integer_exponents(module: Any) -> None:
+    """Turns symbolic integer exponents into guarded constants, because autograd fails on them."""
+    powers = operator.pow, operator.ipow, torch.pow, "pow", "pow_"
+    for node in module.graph.nodes:
+        result = node.meta.get("example_value")
+        if node.target not in powers or not getattr(result, "requires_grad", False):
+            continue
+        for operand in node.all_input_nodes:
+            value = operand.meta.get("example_value")
+            if isinstance(value, torch.SymInt) and has_hint(value):
+                node.replace_input_with(operand, int(value))
+                module.recompile()
 
 
 def without_autograd_cache() -> Any:
@@ -277,6 +294,7 @@ def _following_floats(module: Any) -> Iterator[None]:
     integers. A hit would therefore run with the float of an earlier call or process. Inductor's own
     cache stays on, because its key contains the constant.
     """
+    _fix_integer_exponents(module)
     inputs = [node.meta.get("example_value") for node in module.graph.find_nodes(op="placeholder")]
     with contextlib.ExitStack() as stack:
         stack.enter_context(
