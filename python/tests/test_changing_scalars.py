@@ -9,7 +9,7 @@ from random_modules import SCALAR_VALUES, ScalarUser
 from torch.testing import assert_close
 
 from warpsmith import dropin
-from warpsmith.backend import internals
+from warpsmith.backend import compilation, internals
 
 
 @pytest.fixture(autouse=True)
@@ -35,7 +35,9 @@ def test_gradients_follow_an_integer_that_pytorch_cannot_keep_symbolic(use):
 
     def backend(graph, inputs):
         internals.note_frame()
-        return internals.run_eagerly(graph, inputs, lambda one, _: internals.eager_function(one))
+        return compilation.run_eagerly(
+            graph, inputs, lambda one, _: compilation.eager_function(one)
+        )
 
     plain = ScalarUser(torch.nn.Identity(), use, "argument")
     fast, x = torch.compile(plain, backend=backend), torch.randn(4, 4, requires_grad=True)
@@ -51,11 +53,11 @@ def test_a_float_becomes_a_constant_only_where_a_tensor_cannot_replace_it(use, g
 
     def build(graph, is_backward):
         compiled.append(graph)
-        return internals.eager_function(graph)
+        return compilation.eager_function(graph)
 
     def backend(graph, inputs):
         internals.note_frame()
-        return internals.run_eagerly(graph, inputs, build)
+        return compilation.run_eagerly(graph, inputs, build)
 
     module, x = ScalarUser(torch.nn.Identity(), use, "argument"), torch.randn(4, 4)
     fast = torch.compile(module, backend=backend)

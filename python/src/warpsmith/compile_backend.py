@@ -8,7 +8,7 @@ import warnings
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from warpsmith.backend import description, internals
+from warpsmith.backend import description, internals, python_numbers
 from warpsmith.backend.compiler import Compiler
 from warpsmith.backend.store import Entry, Store
 from warpsmith.optimizer import search_process
@@ -76,7 +76,7 @@ def backend(
         return [e for e in enabled if own["keep_slower"] or baseline in e.faster_than]
 
     if own["evaluations"] or usable_entries():
-        internals.fix_steady_floats(module)
+        python_numbers.fix_steady_floats(module)
     if own["evaluations"]:
         _search(module, inputs, store, own, settings)
     return Compiler(usable_entries(), compile, settings)(module, inputs)

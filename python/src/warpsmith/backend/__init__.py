@@ -20,7 +20,9 @@ for everything that is not replaced.
 | `user_state` | Restores the state that example calls write. |
 | `modules` | Copies a module, and routes its `forward` through Dynamo. |
 | `guards` | Names the arguments and attributes in which two calls differ. |
-| `internals`, `aten_graphs` | Wrap all private interfaces of PyTorch's compiler. |
+| `compilation`, `aten_graphs` | Compile or trace a graph with AOTAutograd and Inductor. |
+| `python_numbers` | Keeps compiled code correct when Python numbers change. |
+| `internals` | Wraps the other private interfaces of PyTorch's compiler. |
 
 Importing this package does not load PyTorch.
 """

@@ -14,7 +14,7 @@ import torch
 from torch._dynamo.utils import counters
 from torch._subclasses.fake_tensor import FakeTensor
 
-from warpsmith.backend import internals
+from warpsmith.backend import compilation, internals
 
 
 class _Traced(Exception):
@@ -52,11 +52,11 @@ def trace(
         # DDP's optimizer infers from this counter that the back end returns AOTAutograd's code.
         with mock.patch.dict(counters["aot_autograd"]), internals.without_autograd_cache():
             if compile:
-                internals.compile_pinned(
+                compilation.compile_pinned(
                     copied, inputs, backwards, inner_compile=stop, config_patches=patches
                 )
             else:
-                internals.run_eagerly(copied, inputs, stop, backwards)
+                compilation.run_eagerly(copied, inputs, stop, backwards)
     except _Traced as traced:
         return [traced.args[0], *backwards[-1:]]
     return []

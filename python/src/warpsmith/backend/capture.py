@@ -16,7 +16,7 @@ from typing import Any
 import torch
 from torch.utils import _pytree as pytree
 
-from warpsmith.backend import extraction, guards, internals, modules, operations
+from warpsmith.backend import compilation, extraction, guards, internals, modules, operations
 from warpsmith.backend.extraction import Occurrence
 from warpsmith.backend.region import Region
 from warpsmith.backend.user_state import preserved
@@ -266,7 +266,7 @@ def _record(
     target: Any, calls: Sequence[Call], compile: bool, symbolic: bool, facts: dict[str, list[str]]
 ) -> Recording:
     recording, parameters = Recording(), modules.parameter_names(modules.as_module(target))
-    run = internals.run_inductors_graphs if compile else internals.run_eagerly
+    run = compilation.run_inductors_graphs if compile else compilation.run_eagerly
 
     def recorded(module: Any, is_backward: bool) -> RecordedGraph:
         places = places_of(*extraction.occurrences(module.graph), is_backward)

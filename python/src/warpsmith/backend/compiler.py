@@ -11,7 +11,7 @@ from typing import Any
 
 import torch
 
-from warpsmith.backend import dispatch, extraction, internals
+from warpsmith.backend import compilation, dispatch, extraction, internals
 from warpsmith.backend.extraction import Occurrence
 from warpsmith.backend.operations import is_random, value_of
 from warpsmith.backend.region import digest
@@ -222,7 +222,7 @@ class Compiler:
     def _eager_function(self, module: Any, is_backward: bool) -> Any:
         self._replace(module, extraction.occurrences(module.graph), is_backward, is_eager=True)
         _restore_traced_layouts(module)
-        return internals.eager_function(module)
+        return compilation.eager_function(module)
 
     def compile_aten(self, module: Any, regions: Regions, inputs: Sequence[Any]) -> Any:
         """Returns the function of an ATen graph with static sizes and known regions."""
@@ -231,7 +231,7 @@ class Compiler:
             _restore_traced_layouts(module)
             return module.forward
         with internals.inductor_config.patch(_settings_for_ordered_draws(module.graph)):
-            return internals.compile_module(module, inputs)
+            return compilation.compile_module(module, inputs)
 
     def __call__(self, module: Any, inputs: Sequence[Any]) -> Any:
         internals.note_frame()
@@ -239,7 +239,7 @@ class Compiler:
             transform = self._prepare_for_inductor if self._entries else None
             tag = digest([_RULES_VERSION, *sorted(self._groups.values())])
             try:
-                return internals.run_inductor(module, inputs, self._settings, transform, tag)
+                return compilation.run_inductor(module, inputs, self._settings, transform, tag)
             except internals.InductorError as error:
                 cause = str(error).partition("\n")[0]
                 warnings.warn(
@@ -247,5 +247,5 @@ class Compiler:
                 )
         if not self._entries:
             return module.forward
-        run = internals.run_inductors_graphs if self._compile else internals.run_eagerly
+        run = compilation.run_inductors_graphs if self._compile else compilation.run_eagerly
         return run(module, inputs, self._eager_function)

@@ -1,7 +1,7 @@
 """Wraps the private interfaces of PyTorch's compiler that Warpsmith uses.
 
-A new release of PyTorch should need changes only here and in `aten_graphs`.
-python/tests/full/test_newest_pytorch.py runs the back end on the newest one.
+A new release of PyTorch should need changes only here, in `compilation`, in `python_numbers` and
+in `aten_graphs`. python/tests/full/test_newest_pytorch.py runs the back end on the newest one.
 """
 
 from __future__ import annotations
@@ -9,8 +9,6 @@ from __future__ import annotations
 import contextlib
 import functools
 import itertools
-import operator
-import weakref
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 from unittest import mock
@@ -22,25 +20,14 @@ import torch._functorch.config
 import torch._inductor.config
 import torch._inductor.exc
 from torch._dynamo import pgo
-from torch._dynamo.backends.common import aot_autograd
 from torch._dynamo.symbolic_convert import InstructionTranslator, TensorifyState
-from torch._functorch._aot_autograd import graph_compile
-from torch._functorch.partitioners import default_partition
 from torch._guards import CompileContext, TracingContext
 from torch._subclasses.fake_tensor import FakeTensorMode
 from torch.autograd import forward_ad
 from torch.fx.experimental import symbolic_shapes
 from torch.fx.experimental.proxy_tensor import make_fx
-from torch.fx.passes import _tensorify_python_scalars as tensorify
 from torch.utils import _pytree as pytree
 from torch.utils._python_dispatch import TorchDispatchMode
-from torch.utils._sympy import functions as symbolic_functions
-from torch.utils._sympy.symbol import SymT, symbol_is_type
-
-from warpsmith.backend import compared_values
-
-# A transformation receives an ATen GraphModule, and whether it is a backward graph.
-Transformation = Callable[[Any, bool], Any]
 
 InductorError = torch._inductor.exc.InductorError
 # A back end raises this to make Dynamo trace again.
@@ -48,7 +35,6 @@ RestartAnalysis = torch._dynamo.exc.RestartAnalysis
 inductor_config = torch._inductor.config
 
 _RECOMPILE_LIMIT = 64
-_first_floats: weakref.WeakKeyDictionary[Any, dict[str, float]] = weakref.WeakKeyDictionary()
 _compiled_frames: list[set[Any]] = []
 
 
@@ -167,116 +153,6 @@ def run_in_order(graph: Any, ordered: Sequence[Any]) -> None:
     preserve_node_ordering(graph, {node: nodes for node, nodes in after.items() if nodes})
 
 
-def _boxed(function: Callable[[list[Any]], Any]) -> Any:
-    """Marks a function that takes its arguments in one list, which it may clear."""
-
-    def call(arguments: list[Any]) -> Any:
-        return function(arguments)
-
-    vars(call)["_boxed_call"] = True
-    return call
-
-
-def _built(build: Transformation, module: Any, is_backward: bool) -> Any:
-    """Replaces `view` first, which fails where an operator's real strides are not its fake ones."""
-    for node in module.graph.find_nodes(op="call_function", target=torch.ops.aten.view.default):
-        node.target = torch.ops.aten.reshape.default
-    return _boxed(build(module, is_backward))
-
-
-def eager_function(module: Any) -> Callable[[list[Any]], Any]:
-    """Returns a function of a graph's argument list that frees each value after its last use."""
-    module.graph.set_codegen(torch.fx.graph._BoxedCodeGen())
-    module.recompile()
-    return module.forward  # type: ignore[no-any-return]
-
-
-def _drop_repeated_draws(forward: Any, backward: Any) -> None:
-    """Removes the unused copies of forward random operations, which would advance a generator.
-
-    `default_partition` copies each node that the saved values suffice for into the backward graph.
-    Under `fallback_random`, it then keeps the random ones for their side effect.
-    """
-    names = {node.name for node in forward.graph.nodes}
-    if backward.graph.eliminate_dead_code(lambda n: n.is_impure(impure_random=n.name not in names)):
-        backward.recompile()
-
-
-def _pinning(partition: Callable[..., Any], backwards: list[Any] | None = None) -> Any:
-    """Extends a partitioner, which is the only step that sees both passes' graphs.
-
-    It appends each backward graph to `backwards`.
-    """
-
-    def pinned(*args: Any, **kwargs: Any) -> Any:
-        forward, backward = partition(*args, **kwargs)
-        _drop_repeated_draws(forward, backward)
-        compared_values.pin(forward.graph, backward.graph)
-        if backwards is not None:
-            backwards.append(backward)
-        return forward, backward
-
-    return pinned
-
-
-def _is_float_input(value: Any) -> bool:
-    """Returns whether a graph's fake input is the tensor in which Dynamo passes a Python float."""
-    number = getattr(value, "item_memo", None)
-    return isinstance(number, torch.SymFloat) and has_hint(number)
-
-
-def _is_arithmetic(term: Any) -> bool:
-    """Returns whether an expression only adds, multiplies and divides its Python floats."""
-    if term.is_Symbol or not any(symbol_is_type(one, SymT.FLOAT) for one in term.free_symbols):
-        return True
-    is_basic = term.is_Add or term.is_Mul or isinstance(term, symbolic_functions.FloatTrueDiv)
-    return is_basic and all(map(_is_arithmetic, term.args))
-
-
-def _needs_constant(node: Any) -> bool:
-    """Returns whether PyTorch's pass over floats would mishandle the number that a node computes.
-
-    The pass drops keyword arguments, such as the `alpha` of `add`. It fails on functions such as
-    `%`, and its guard on their result can accept any value.
-    """
-    value = node.meta.get("val")
-    if not isinstance(value, (torch.SymFloat, torch.SymInt)) or not has_hint(value):
-        return False
-    loses_keywords = isinstance(value, torch.SymFloat) and any(
-        user.target in tensorify.SUPPORTED_OPS and user.kwargs and node in user.args
-        for user in node.users
-    )
-    term = value.node.expr
-    has_remainder = isinstance(value, torch.SymFloat) and term.has(symbolic_functions.PythonMod)
-    return loses_keywords or bool(node.users) and (has_remainder or not _is_arithmetic(term))
-
-
-def _tensorify_safely(module: Any, shape_env: Any, fake_mode: Any) -> None:
-    """Runs PyTorch's pass that turns floats into tensors, with guarded constants where it errs."""
-    symbols = set()
-    for node in filter(_needs_constant, module.graph.nodes):
-        number = node.meta["val"].node
-        symbols |= number.expr.free_symbols
-        node.replace_all_uses_with(number.pytype(number.hint))
-    tensorify.tensorify_python_scalars(module, shape_env, fake_mode)
-    for symbol in sorted(symbols, key=str):
-        shape_env.evaluate_expr(symbol)
-
-
-def _fix_integer_exponents(module: Any) -> None:
-    """Turns symbolic integer exponents into guarded constants, because autograd fails on them."""
-    powers = operator.pow, operator.ipow, torch.pow, "pow", "pow_"
-    for node in module.graph.nodes:
-        result = node.meta.get("example_value")
-        if node.target not in powers or not getattr(result, "requires_grad", False):
-            continue
-        for operand in node.all_input_nodes:
-            value = operand.meta.get("example_value")
-            if isinstance(value, torch.SymInt) and has_hint(value):
-                node.replace_input_with(operand, int(value))
-                module.recompile()
-
-
 def without_autograd_cache() -> Any:
     """An environment variable would override the settings that disable AOTAutograd's cache."""
     return mock.patch.multiple(
@@ -284,104 +160,6 @@ def without_autograd_cache() -> Any:
         should_use_local_autograd_cache=lambda: False,
         should_use_remote_autograd_cache=lambda: False,
     )
-
-
-@contextlib.contextmanager
-def _following_floats(module: Any) -> Iterator[None]:
-    """Makes the code that is compiled from a Dynamo graph follow changes of its Python floats.
-
-    AOTAutograd guards a float that it turns into a constant, but its cache keeps only the guards on
-    integers. A hit would therefore run with the float of an earlier call or process. Inductor's own
-    cache stays on, because its key contains the constant.
-    """
-    _fix_integer_exponents(module)
-    inputs = [node.meta.get("example_value") for node in module.graph.find_nodes(op="placeholder")]
-    with contextlib.ExitStack() as stack:
-        stack.enter_context(
-            mock.patch.object(graph_compile, "tensorify_python_scalars", _tensorify_safely)
-        )
-        if any(map(_is_float_input, inputs)):
-            stack.enter_context(without_autograd_cache())
-        yield
-
-
-def compile_pinned(
-    module: Any, inputs: Sequence[Any], backwards: list[Any] | None = None, **kwargs: Any
-) -> Any:
-    """Calls `compile_fx`. The setting `custom_partitioner_fn` would change the cache key."""
-    from torch._inductor import compile_fx
-
-    partition = compile_fx.partition_fn
-
-    def saving(joint: Any, *others: Any, **options: Any) -> Any:
-        # Only Inductor needs this, because eager PyTorch recomputes the same bits.
-        compared_values.save_checkpoint_results(joint.graph)
-        return partition(joint, *others, **options)
-
-    pinning = _pinning(saving, backwards)
-    with mock.patch.object(compile_fx, "partition_fn", pinning), _following_floats(module):
-        return compile_fx.compile_fx(module, inputs, **kwargs)
-
-
-def run_eagerly(
-    module: Any, inputs: Sequence[Any], build: Transformation, backwards: list[Any] | None = None
-) -> Any:
-    """Compiles a Dynamo graph with AOTAutograd, which decomposes nothing here.
-
-    `build` returns the function that runs an ATen graph on a list of arguments.
-    """
-    backend = aot_autograd(
-        fw_compiler=lambda graph, _: _built(build, graph, False),
-        bw_compiler=lambda graph, _: _built(build, graph, True),
-        partition_fn=_pinning(default_partition, backwards),
-        keep_inference_input_mutations=True,
-    )
-    with _following_floats(module):
-        return backend(module, inputs)
-
-
-def run_inductors_graphs(module: Any, inputs: Sequence[Any], build: Transformation) -> Any:
-    """Is like `run_eagerly`, but `build` receives the graphs that `run_inductor` transforms."""
-
-    def inner(graph: Any, _: Any, is_backward: bool = False, **settings: Any) -> Any:
-        return _built(build, graph, is_backward)
-
-    with without_autograd_cache():
-        return compile_pinned(module, inputs, inner_compile=inner)
-
-
-def run_inductor(
-    module: Any,
-    inputs: Sequence[Any],
-    settings: Mapping[str, Any],
-    transform: Transformation | None,
-    tag: str,
-) -> Any:
-    """Compiles a Dynamo graph with Inductor, after `transform` has changed each ATen graph.
-
-    `transform` returns further settings for its graph.
-
-    `tag` identifies what `transform` does. AOTAutograd's cache needs it, because a hit skips the
-    transformation. Inductor's own cache sees the transformed graph, so it does without the tag,
-    and an unchanged graph shares its code with plain `torch.compile`.
-    """
-    from torch._inductor.compile_fx import compile_fx, compile_fx_inner
-
-    if transform is None:
-        with _following_floats(module):
-            return compile_fx(module, inputs, config_patches=dict(settings))
-    config = torch.compiler.config
-    own_tag = config.cache_key_tag
-
-    def inner(graph: Any, *args: Any, **kwargs: Any) -> Any:
-        # `compile_fx` has moved this setting into the arguments, and `writes_cpp_wrapper` reads it.
-        with torch._inductor.config.patch(cpp_wrapper=bool(kwargs.get("cpp_wrapper"))):
-            more = transform(graph, kwargs.get("is_backward", False))
-        with config.patch(cache_key_tag=own_tag), torch._inductor.config.patch(more):
-            return compile_fx_inner(graph, *args, **kwargs)
-
-    with config.patch(cache_key_tag=f"{own_tag}warpsmith-{tag}"):
-        return compile_pinned(module, inputs, inner_compile=inner, config_patches=dict(settings))
 
 
 def writes_cpp_wrapper() -> bool:
@@ -403,13 +181,6 @@ def call_without_dispatcher(operator: Any, implementation: Callable[..., Any]) -
         write_line(f"{node.get_name()} = {name}.implementation({', '.join(node.codegen_args())})")
 
     registry.CUSTOM_EXTERN_KERNEL_CODEGEN[name] = registry.CustomCodegen(python=write)
-
-
-def compile_module(module: Any, inputs: Sequence[Any]) -> Callable[..., Any]:
-    """Compiles an ATen GraphModule with Inductor, for these static inputs and without Dynamo."""
-    from torch._inductor import compile
-
-    return compile(module, list(inputs))  # type: ignore[no-any-return]
 
 
 def inductor_settings(mode: str | None, options: Mapping[str, Any]) -> dict[str, Any]:
@@ -525,25 +296,6 @@ def side_effects(module: Any, inputs: Sequence[Any]) -> tuple[bool, list[Any]]:
     return detector.is_random, [inputs[i] for i in versions if versions[i] != version_of(fakes[i])]
 
 
-def fix_steady_floats(module: Any) -> None:
-    """Makes Dynamo trace again with constants for the symbolic floats that have never changed.
-
-    `dynamic=True` turns every float, such as a norm's epsilon, into an input of the graph, whereas
-    a kernel has it as a constant.
-    """
-    first_values = _first_floats.setdefault(TracingContext.get_traced_code()[0], {})
-    steady = []
-    for node in module.graph.find_nodes(op="call_method", target="item"):
-        value, source = node.meta.get("example_value"), node.args[0]
-        if isinstance(value, torch.SymFloat) and has_hint(value) and source.op == "placeholder":
-            if first_values.setdefault(source.name, value.node.hint) == value.node.hint:
-                steady.append(str(value.node.expr))
-    if not all(map(TensorifyState.should_specialize, steady)):
-        for name in steady:
-            TensorifyState.specialize(name)
-        raise torch._dynamo.exc.TensorifyScalarRestartAnalysis
-
-
 def note_frame() -> None:
     """Records the function that Dynamo is compiling, for `isolated`."""
     if _compiled_frames:
@@ -598,16 +350,6 @@ def compile_function(
             revert()
 
     return call
-
-
-def torch_compile(function: Callable[..., Any]) -> Callable[..., Any]:
-    """Returns plain `torch.compile(function)`, whose compilations `isolated` can undo."""
-
-    def inductor(module: Any, inputs: Sequence[Any]) -> Any:
-        note_frame()
-        return run_inductor(module, inputs, {}, None, "")
-
-    return torch.compile(function, backend=inductor)  # type: ignore[no-any-return]
 
 
 def keeping_saved_tensors() -> Any:

@@ -11,7 +11,7 @@ from typing import Any
 
 import torch
 
-from warpsmith.backend import internals
+from warpsmith.backend import compilation
 from warpsmith.optimizer import timing
 from warpsmith.optimizer.progress import Progress
 from warpsmith.optimizer.ranges import elements
@@ -70,7 +70,7 @@ def inductor_call(target: Target, device: Any) -> timing.Function | None:
     sample = target.sizes.samples[0]
     try:
         module = target.region.module(sample.dims, device)
-        return functools.partial(internals.compile_module(module, sample.inputs), *sample.inputs)
+        return functools.partial(compilation.compile_module(module, sample.inputs), *sample.inputs)
     except Exception:  # Inductor's failures have no common type.
         return None
 

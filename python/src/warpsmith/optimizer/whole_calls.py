@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from warpsmith import dropin
-from warpsmith.backend import internals, kernel_calls
+from warpsmith.backend import compilation, kernel_calls
 from warpsmith.backend.capture import Capture
 from warpsmith.backend.modules import plain_copy
 from warpsmith.optimizer import observation, selection, timing
@@ -64,7 +64,7 @@ class WholeCalls:
             return None
         self._progress.say("compiling with torch.compile")
         module = plain_copy(self._module)
-        module.forward = internals.torch_compile(module.forward)
+        module.forward = compilation.torch_compile(module.forward)
         try:
             # Only a trial of kernels runs the implied examples.
             for call in self._calls if self._has_trials else self._listed.values():
