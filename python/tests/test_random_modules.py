@@ -71,23 +71,44 @@ def fill_store(store, seeds, make):
                 store.add(kernel.entry)
 
 
+def first_difference(found, expected):
+    for name, want in expected.items():
+        # A gradient that is zero in theory is rounding noise.
+        atol = 1e-4 * max(1.0, float(want.detach().double().abs().max()))
+        try:
+            torch.testing.assert_close(found[name], want, rtol=1e-3, atol=atol)
+        except AssertionError as error:
+            return f"{name}: {error}"
+    return None
+
+
+def example_without_near_ties(module):
+    """Returns an input on which eager PyTorch has the same gradients in float32 and float64.
+
+    A product can round two equal rows differently, and a later maximum's gradient then depends on
+    the last bit. If no input is free of that, the first one is used.
+    """
+    examples = [module.example() for _ in range(20)]
+    for x in examples:
+        single, double = copy.deepcopy(module), copy.deepcopy(module).double()
+        found = train(x, single.set_scalar(module.values[0]), single)
+        exact = train(x.double(), double.set_scalar(module.values[0]), double)
+        if not first_difference(found, {name: exact[name].to(found[name]) for name in exact}):
+            return x
+    return examples[0]
+
+
 def differences(seed, store, make):
     plain = make(seed)
-    fast, x = copy.deepcopy(plain), plain.example()
+    fast, x = copy.deepcopy(plain), example_without_near_ties(plain)
     options = {"store": store.path, "keep_slower": True, "compile": uses_inductor(seed)}
     fast.forward = torch.compile(fast.forward, backend="warpsmith", options=options)
     first, *later = plain.values
     later_mode = train if seed % 4 < 2 else infer
     for mode, value in [(infer, first), (train, first), *((later_mode, one) for one in later)]:
         expected, found = (mode(x, one.set_scalar(value), one) for one in (plain, fast))
-        for name, want in expected.items():
-            # A gradient that is zero in theory is rounding noise.
-            atol = 1e-4 * max(1.0, float(want.detach().double().abs().max()))
-            try:
-                torch.testing.assert_close(found[name], want, rtol=1e-3, atol=atol)
-            except AssertionError as error:
-                yield f"seed {seed}, {plain.names}, {mode.__name__}, {value}, {name}: {error}"
-                break
+        if difference := first_difference(found, expected):
+            yield f"seed {seed}, {plain.names}, {mode.__name__}, {value}, {difference}"
 
 
 def check(seeds, folder, make=RandomModule):

@@ -12,6 +12,7 @@ for everything that is not replaced.
 | `region` | Defines the canonical form and the key of a region. |
 | `store` | Keeps verified kernels in a folder. |
 | `compiler` | Replaces regions in a graph, and compiles the rest. |
+| `layouts` | Gives operands their traced layouts where Inductor does not run. |
 | `dispatch` | Selects a kernel for the sizes of each call. |
 | `counter` | Counts the calls of kernels. |
 | `capture` | Records the regions of example calls with their values. |

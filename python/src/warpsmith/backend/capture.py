@@ -16,7 +16,15 @@ from typing import Any
 import torch
 from torch.utils import _pytree as pytree
 
-from warpsmith.backend import compilation, extraction, guards, internals, modules, operations
+from warpsmith.backend import (
+    compilation,
+    extraction,
+    guards,
+    internals,
+    layouts,
+    modules,
+    operations,
+)
 from warpsmith.backend.extraction import Occurrence
 from warpsmith.backend.region import Region
 from warpsmith.backend.user_state import preserved
@@ -270,6 +278,7 @@ def _record(
 
     def recorded(module: Any, is_backward: bool) -> RecordedGraph:
         places = places_of(*extraction.occurrences(module.graph), is_backward)
+        layouts.restore_traced(module)
         return RecordedGraph(recording, module, places)
 
     def backend(module: Any, inputs: Sequence[Any]) -> Any:

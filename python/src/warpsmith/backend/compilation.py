@@ -12,6 +12,7 @@ from unittest import mock
 import torch
 from torch._dynamo.backends.common import aot_autograd
 from torch._functorch.partitioners import default_partition
+from torch.utils._ordered_set import OrderedSet
 
 from warpsmith.backend import compared_values, internals
 from warpsmith.backend.python_numbers import following_changes
@@ -70,6 +71,33 @@ def _pinning(partition: Callable[..., Any], backwards: list[Any] | None = None) 
         return forward, backward
 
     return pinned
+
+
+def _keeping_mutation_order() -> Any:
+    """Returns a context in which Inductor keeps an in-place update behind its target's other uses.
+
+    To fuse loops on a CPU, PyTorch 2.11 derives a node's dependencies again from its memory
+    accesses. It loses those that order a mutation, so a `scatter` can run before its target exists.
+    """
+    from torch._inductor.dependencies import StarDep, WeakDep
+    from torch._inductor.scheduler import SchedulerNode
+
+    recompute = SchedulerNode.recompute_size_and_body
+
+    def keeping(node: Any, *args: Any, **kwargs: Any) -> None:
+        ordering = [one for one in node.read_writes.reads if isinstance(one, (StarDep, WeakDep))]
+        recompute(node, *args, **kwargs)
+        accesses = node.read_writes.with_read(OrderedSet(ordering))
+        node.set_read_writes(accesses.rename(node.mutation_renames))
+
+    return mock.patch.object(SchedulerNode, "recompute_size_and_body", keeping)
+
+
+def _compile_aten(graph: Any, *args: Any, **kwargs: Any) -> Any:
+    from torch._inductor.compile_fx import compile_fx_inner
+
+    with _keeping_mutation_order():
+        return compile_fx_inner(graph, *args, **kwargs)
 
 
 def compile_pinned(
@@ -132,11 +160,11 @@ def run_inductor(
     transformation. Inductor's own cache sees the transformed graph, so it does without the tag,
     and an unchanged graph shares its code with plain `torch.compile`.
     """
-    from torch._inductor.compile_fx import compile_fx, compile_fx_inner
+    from torch._inductor.compile_fx import compile_fx
 
     if transform is None:
         with following_changes(module):
-            return compile_fx(module, inputs, config_patches=dict(settings))
+            return compile_fx(module, inputs, _compile_aten, config_patches=dict(settings))
     config = torch.compiler.config
     own_tag = config.cache_key_tag
 
@@ -145,7 +173,7 @@ def run_inductor(
         with torch._inductor.config.patch(cpp_wrapper=bool(kwargs.get("cpp_wrapper"))):
             more = transform(graph, kwargs.get("is_backward", False))
         with config.patch(cache_key_tag=own_tag), torch._inductor.config.patch(more):
-            return compile_fx_inner(graph, *args, **kwargs)
+            return _compile_aten(graph, *args, **kwargs)
 
     with config.patch(cache_key_tag=f"{own_tag}warpsmith-{tag}"):
         return compile_pinned(module, inputs, inner_compile=inner, config_patches=dict(settings))
@@ -155,7 +183,8 @@ def compile_module(module: Any, inputs: Sequence[Any]) -> Callable[..., Any]:
     """Compiles an ATen GraphModule with Inductor, for these static inputs and without Dynamo."""
     from torch._inductor import compile
 
-    return compile(module, list(inputs))  # type: ignore[no-any-return]
+    with _keeping_mutation_order():
+        return compile(module, list(inputs))  # type: ignore[no-any-return]
 
 
 def torch_compile(function: Callable[..., Any]) -> Callable[..., Any]:

@@ -11,7 +11,7 @@ from typing import Any
 
 import torch
 
-from warpsmith.backend import compilation, dispatch, extraction, internals
+from warpsmith.backend import compilation, dispatch, extraction, internals, layouts
 from warpsmith.backend.extraction import Occurrence
 from warpsmith.backend.operations import is_random, value_of
 from warpsmith.backend.region import digest
@@ -22,8 +22,7 @@ Regions = tuple[list[Occurrence], Occurrence | None]
 
 aten = torch.ops.aten
 # Raise this number when the rules of replacement change, so that no cached graph follows old ones.
-_RULES_VERSION = 5
-_LAYOUTS = torch.contiguous_format, torch.channels_last, torch.channels_last_3d
+_RULES_VERSION = 6
 
 
 def _distance(entry: Entry, slots: Sequence[Any]) -> Any:
@@ -85,29 +84,6 @@ def _settings_for_ordered_draws(graph: Any) -> dict[str, Any]:
         internals.run_in_order(final, _draws(final))
 
     return {"reorder_for_locality": False, "post_grad_custom_post_pass": last_pass}
-
-
-def _restore_traced_layouts(module: Any) -> None:
-    """Gives the operands of group norms their traced layouts, because they misread any other.
-
-    A trace omits the copy before such an operator if a fake tensor has the layout already, although
-    the real tensor may have other strides.
-    """
-    graph = module.graph
-    for target in (aten.native_group_norm.default, aten.native_group_norm_backward.default):
-        for node in graph.find_nodes(op="call_function", target=target):
-            for operand in node.all_input_nodes:
-                value = value_of(operand)
-                if not isinstance(value, torch.Tensor):
-                    continue
-                layouts = (one for one in _LAYOUTS if value.is_contiguous(memory_format=one))
-                if layout := next(layouts, None):
-                    with graph.inserting_before(node):
-                        copy = graph.call_method(
-                            "contiguous", (operand,), {"memory_format": layout}
-                        )
-                    node.replace_input_with(operand, copy)
-    module.recompile()
 
 
 class _Rewriter:
@@ -221,14 +197,14 @@ class Compiler:
 
     def _eager_function(self, module: Any, is_backward: bool) -> Any:
         self._replace(module, extraction.occurrences(module.graph), is_backward, is_eager=True)
-        _restore_traced_layouts(module)
+        layouts.restore_traced(module)
         return compilation.eager_function(module)
 
     def compile_aten(self, module: Any, regions: Regions, inputs: Sequence[Any]) -> Any:
         """Returns the function of an ATen graph with static sizes and known regions."""
         self._replace(module, regions, is_backward=False, is_eager=not self._compile)
         if not self._compile:
-            _restore_traced_layouts(module)
+            layouts.restore_traced(module)
             return module.forward
         with internals.inductor_config.patch(_settings_for_ordered_draws(module.graph)):
             return compilation.compile_module(module, inputs)

@@ -1,0 +1,66 @@
+"""The back end returns eager's gradients for graphs that PyTorch's own compiler gets wrong."""
+
+import pytest
+import torch
+from torch.nn import functional
+from torch.testing import assert_close
+
+from warpsmith.backend import capture, compilation, internals
+from warpsmith.backend.compiler import Compiler
+
+# The trace of each of these omits a copy of its gradient, if the fake gradient is contiguous.
+READING_STRIDES = {
+    "group_norm": lambda x: functional.group_norm(x, 2),
+    "view_as_real": lambda x: torch.view_as_real(torch.complex(x, x.cos())),
+    "weight_norm": lambda x: torch._weight_norm(x, x[:, :1, :1].exp(), 0),
+    "as_strided_scatter": lambda x: x.as_strided_scatter(x[0].cos(), (4, 4), (4, 1), 5),
+}
+
+
+@pytest.fixture(autouse=True)
+def fresh_state():
+    with internals.isolated():
+        yield
+
+
+def gradient(function, x):
+    result = function(x)
+    return torch.autograd.grad(result, x, torch.arange(result.numel()).view(result.shape).cos())
+
+
+def behind_an_elu(name):
+    """The real gradient of `elu` has the strides of its argument, and the fake one its input's."""
+    return lambda x: functional.elu(READING_STRIDES[name](x)).transpose(1, -1).contiguous()
+
+
+@pytest.mark.parametrize("dynamic", [False, True])
+@pytest.mark.parametrize("name", READING_STRIDES)
+def test_an_operator_gets_its_traced_layout(name, dynamic):
+    def backend(graph, inputs):
+        internals.note_frame()
+        return compilation.run_eagerly(graph, inputs, Compiler([], compile=False)._eager_function)
+
+    torch.manual_seed(0)
+    function, x = behind_an_elu(name), torch.randn(3, 4, 4, requires_grad=True)
+    fast = torch.compile(function, backend=backend, dynamic=dynamic, fullgraph=True)
+    assert_close(gradient(fast, x), gradient(function, x))
+
+
+def test_a_recorded_call_has_eagers_gradient():
+    torch.manual_seed(0)
+    function, x, found = behind_an_elu("weight_norm"), torch.randn(3, 4, 4, requires_grad=True), []
+    calls = [lambda recorded: found.append(gradient(recorded, x))]
+    capture.capture(function, calls, compile=False, dynamic=False)
+    assert_close(found[-1], gradient(function, x))
+
+
+def test_a_scatter_runs_after_its_target_is_filled():
+    def function(x):
+        y = x - x.max(-1, keepdim=True).values / 2
+        return y.sum(-1).flatten()[:, None] + y.transpose(0, 1).tanh().flatten(0, 1)
+
+    torch.manual_seed(0)
+    x = torch.randn(2, 16, 7, requires_grad=True)
+    with internals.inductor_config.patch(fx_graph_cache=False), internals.without_autograd_cache():
+        found = gradient(compilation.torch_compile(function), x)
+    assert_close(found, gradient(function, x))
