@@ -297,6 +297,13 @@ class Machine(Case):
         self.says(MISSING, "LACKS", "WARPSMITH_SHARE", "no clockd answers at /not/here", run=["doctor"],
                   env=env)
 
+    def test_an_evaluators_variable_out_of_range(self):
+        judge = ["eval", str(SUITE), "softmax_rows", str(STARTER), "--device", "host"]
+        for name, value, allowed in (("WARPSMITH_TIMING_ATTEMPTS", "2", "from 3 to 100"),
+                                     ("WARPSMITH_TIMING_ATTEMPTS", "101", "from 3 to 100"),
+                                     ("WARPSMITH_DEVICE_MEMORY_MIB", "8G", "number of MiB")):
+            self.says(MISSING, name, allowed, f"`{value}`", run=judge, env=environment(**{name: value}))
+
     def test_a_disk_that_is_full(self):
         folder = self.folder / "small"
         folder.mkdir()
