@@ -18,6 +18,10 @@ namespace {
 
 namespace fs = std::filesystem;
 
+std::string TempPattern(const char* parent, std::string_view prefix) {
+  return std::string(parent && *parent ? parent : "/tmp") + "/" + std::string(prefix) + "-XXXXXX";
+}
+
 tl::unexpected<Error> FileError(const char* verb, const fs::path& path, int error) {
   const std::string what = std::string(verb) + " " + path.string() + ": " + std::strerror(error);
   switch (error) {
@@ -161,12 +165,20 @@ Status CommitFile(const fs::path& temporary, const fs::path& path) {
 }
 
 Result<TempDirectory> TempDirectory::Make(std::string_view prefix) {
-  const char* base = std::getenv("TMPDIR");
-  std::string name =
-      std::string(base && *base ? base : "/tmp") + "/" + std::string(prefix) + "-XXXXXX";
-  if (!::mkdtemp(name.data())) return FileError("make folder", name, errno);
+  return MakeFrom(TempPattern(std::getenv("TMPDIR"), prefix));
+}
+
+Result<TempDirectory> TempDirectory::MakeForSockets(std::string_view prefix) {
+  constexpr size_t kMaxFolderBytes = 107 - 1 - 40;
+  const std::string pattern = TempPattern(std::getenv("TMPDIR"), prefix);
+  const bool fits = pattern.starts_with('/') && pattern.size() <= kMaxFolderBytes;
+  return MakeFrom(fits ? pattern : TempPattern(nullptr, prefix));
+}
+
+Result<TempDirectory> TempDirectory::MakeFrom(std::string pattern) {
+  if (!::mkdtemp(pattern.data())) return FileError("make folder", pattern, errno);
   TempDirectory made;
-  made.path_ = name;
+  made.path_ = pattern;
   return made;
 }
 

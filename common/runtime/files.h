@@ -45,6 +45,9 @@ class TempDirectory {
  public:
   // Under TMPDIR, or /tmp; the name starts with `prefix`.
   static Result<TempDirectory> Make(std::string_view prefix);
+  // Leaves room for a socket's name of 40 bytes in an absolute path, and uses /tmp if TMPDIR does
+  // not. The whole path of a Unix socket has at most 107 bytes.
+  static Result<TempDirectory> MakeForSockets(std::string_view prefix);
   TempDirectory() = default;
   TempDirectory(TempDirectory&& other) noexcept;
   TempDirectory& operator=(TempDirectory&& other) noexcept;
@@ -53,6 +56,8 @@ class TempDirectory {
   const std::filesystem::path& path() const { return path_; }
 
  private:
+  static Result<TempDirectory> MakeFrom(std::string pattern);
+
   std::filesystem::path path_;
 };
 

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include <csignal>
@@ -129,6 +130,25 @@ TEST_F(FilesTest, ATemporaryFolderGoesWithItsObject) {
     ASSERT_TRUE(WriteFileAtomically(path / "x", "y"));
   }
   EXPECT_FALSE(fs::exists(path));
+}
+
+TEST_F(FilesTest, ASocketFitsItsFolderWhateverTheLengthOfTmpdir) {
+  const char* given = std::getenv("TMPDIR");
+  const std::string before = given != nullptr ? given : "";
+  const TempDirectory root = *TempDirectory::MakeForSockets("t");
+  for (size_t length = 1; length < 120; ++length) {
+    const fs::path parent = root.path() / std::string(length, 'd');
+    EXPECT_TRUE(MakeDirectories(parent));
+    ::setenv("TMPDIR", parent.c_str(), 1);
+    const TempDirectory made = *TempDirectory::MakeForSockets("s");
+    const fs::path name = std::string(40, 'n');
+    EXPECT_LT((made.path() / name).string().size(), sizeof sockaddr_un{}.sun_path);
+    const bool fits = (parent / "s-XXXXXX" / name).string().size() < sizeof sockaddr_un{}.sun_path;
+    EXPECT_EQ(made.path().parent_path(), fits ? parent : "/tmp");
+  }
+  ::setenv("TMPDIR", ".", 1);
+  EXPECT_EQ(TempDirectory::MakeForSockets("s")->path().parent_path(), "/tmp");
+  ::setenv("TMPDIR", before.c_str(), 1);
 }
 
 TEST(Sha256, AgreesWithTheStandardsExamples) {

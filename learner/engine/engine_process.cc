@@ -19,7 +19,7 @@ constexpr size_t kLogTailBytes = 600;
 Result<EngineProcess> EngineProcess::Start(const ModelTraining& training) {
   EngineProcess engine;
   engine.timeout_ = training.step_timeout;
-  ASSIGN_OR_RETURN(engine.folder_, TempDirectory::Make("warpsmith-engine"));
+  ASSIGN_OR_RETURN(engine.folder_, TempDirectory::MakeForSockets("warpsmith-engine"));
   const std::filesystem::path socket = engine.folder_.path() / kSocketFile;
   SubprocessOptions options = EngineCommand(
       "train", {"--socket", socket, "--loss-library", ProgramDirectory() / "warpsmith-loss.so",

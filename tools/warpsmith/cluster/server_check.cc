@@ -322,7 +322,7 @@ Status CheckModelConnection(const std::filesystem::path& list, const std::string
 
 Status CheckModelServers(const std::filesystem::path& list, int lora_rank, Findings& findings) {
   // With this variable, the list gives sockets to embedded servers and to pullers of this machine.
-  ASSIGN_OR_RETURN(const TempDirectory sockets, TempDirectory::Make("warpsmith-doctor"));
+  ASSIGN_OR_RETURN(const TempDirectory sockets, TempDirectory::MakeForSockets("warpsmith-doctor"));
   ::setenv(kModelSocketsVariable, sockets.path().c_str(), 1);
   ASSIGN_OR_RETURN(const ModelList models, LoadModels(list, {.samples = false}));
   ASSIGN_OR_RETURN(const AgentList agents, LoadAgents(list));

@@ -96,7 +96,7 @@ class House {
   Status PlaceRedisSocket() {
     redis_socket_ = directory_ / "redis.sock";
     if (redis_socket_.string().size() > kMaxSocketPath) {
-      ASSIGN_OR_RETURN(socket_directory_, TempDirectory::Make("warpsmith-redis"));
+      ASSIGN_OR_RETURN(socket_directory_, TempDirectory::MakeForSockets("warpsmith-redis"));
       redis_socket_ = socket_directory_.path() / "redis.sock";
     }
     return MakeDirectories(directory_ / "redis");
@@ -106,7 +106,7 @@ class House {
   Status FindModels() {
     if (options_.models.empty()) return {};
     ASSIGN_OR_RETURN(puller_program_, OwnProgram("warpsmith-puller"));
-    ASSIGN_OR_RETURN(model_sockets_, TempDirectory::Make("warpsmith-models"));
+    ASSIGN_OR_RETURN(model_sockets_, TempDirectory::MakeForSockets("warpsmith-models"));
     const std::string list = OwnOrShippedFile(options_.models);
     ::setenv("WARPSMITH_MODELS", list.c_str(), 1);
     ::setenv(kModelSocketsVariable, model_sockets_.path().c_str(), 1);
