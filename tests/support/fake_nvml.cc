@@ -26,13 +26,20 @@
 #include <fstream>
 #include <set>
 #include <string>
+#include <type_traits>
 
 #include "devices/cuda/nvml.h"
+
+// An event set watches one device.
+struct warpsmith::NvmlEventSetTag {
+  NvmlDevice device = nullptr;
+};
 
 namespace {
 
 namespace fs = std::filesystem;
 using warpsmith::NvmlDevice;
+using warpsmith::NvmlEventSet;
 
 constexpr int kInvalidArgument = 2, kNotSupported = 3, kNotFound = 6, kInsufficientSize = 7;
 constexpr unsigned kClocks[] = {1980, 1965, 1410, 345};
@@ -204,23 +211,29 @@ int nvmlDeviceGetRemappedRows(NvmlDevice device, unsigned*, unsigned*, unsigned*
   return Looks(device);
 }
 
-// An event set watches one device.
-int nvmlEventSetCreate(NvmlDevice** set) {
-  *set = new NvmlDevice();
+int nvmlEventSetCreate(NvmlEventSet* set) {
+  *set = new warpsmith::NvmlEventSetTag();
   return 0;
 }
-int nvmlDeviceRegisterEvents(NvmlDevice device, unsigned long long types, NvmlDevice* set) {
-  *set = device;
+int nvmlDeviceRegisterEvents(NvmlDevice device, unsigned long long types, NvmlEventSet set) {
+  set->device = device;
   return types == warpsmith::kNvmlXidEvent ? Code() : kNotSupported;
 }
-int nvmlEventSetWait_v2(NvmlDevice* set, warpsmith::NvmlEvent* event, unsigned) {
+int nvmlEventSetWait_v2(NvmlEventSet set, warpsmith::NvmlEvent* event, unsigned) {
   constexpr int kTimeout = 10;
-  const fs::path file = FolderOf(*set) / "xid";
-  *event = {*set, warpsmith::kNvmlXidEvent, Read(file, 0ULL), 0, 0};
+  const fs::path file = FolderOf(set->device) / "xid";
+  *event = {set->device, warpsmith::kNvmlXidEvent, Read(file, 0ULL), 0, 0};
   return event->data != 0 && fs::remove(file) ? 0 : kTimeout;
 }
-int nvmlEventSetFree(NvmlDevice* set) {
+int nvmlEventSetFree(NvmlEventSet set) {
   delete set;
   return 0;
 }
 }
+
+// A call through a pointer of another type is undefined, and the sanitizer stops the caller there.
+namespace warpsmith {
+#define CHECK_SIGNATURE(member, symbol, parameters) \
+  static_assert(std::is_same_v<decltype(symbol), int parameters>);
+WARPSMITH_NVML_CALLS(CHECK_SIGNATURE)
+}  // namespace warpsmith
