@@ -11,6 +11,7 @@ import sys
 import pytest
 import random_settings
 import torch
+from module_results import example_without_near_ties
 from random_modules import RandomModule
 from torch.utils._pytree import tree_leaves
 
@@ -73,7 +74,7 @@ def state_after_two_steps(start, x, make_optimizer, compile):
 
 def differences(seed, store):
     draw, start = random.Random(seed), Caching(seed)
-    make_optimizer, x = draw.choice(OPTIMIZERS), start.inner.example()
+    make_optimizer, x = draw.choice(OPTIMIZERS), example_without_near_ties(start.inner)
     options = {"store": store, "evaluations": 1, "keep_slower": True, **draw.choice(OPTIONS)}
     expected = state_after_two_steps(start, x, make_optimizer, lambda same: same)
     # Each seed compiles the optimizer's step again, and Dynamo would give up after eight of them.
