@@ -19,6 +19,9 @@ from warpsmith.backend import internals, kernel_calls
 
 pytestmark = pytest.mark.filterwarnings("error:Warpsmith's search failed")
 GROUP = 5
+# Module 90 compares the products of equal rows for equality. A change in the last bit of its
+# weights moves eager PyTorch's own output by up to 0.1, so it has no result to compare with.
+SEEDS = [seed for seed in range(101) if seed != 90]
 SETTINGS = {seed: random_settings.Setting.drawn(seed) for seed in range(40)}
 OPTIMIZERS = [
     lambda parameters: torch.optim.AdamW(parameters, lr=0.01, eps=1e-2),
@@ -97,10 +100,10 @@ def differences(seed, store):
             yield f"seed {seed}, {start.inner.names}, {options}, {name}: {error}"
 
 
-@pytest.mark.parametrize("first", range(0, 100, GROUP))
+@pytest.mark.parametrize("first", range(0, len(SEEDS), GROUP))
 def test_searched_modules(first, tmp_path):
     before = kernel_calls()
-    wrong = [one for seed in range(first, first + GROUP) for one in differences(seed, tmp_path)]
+    wrong = [one for seed in SEEDS[first : first + GROUP] for one in differences(seed, tmp_path)]
     assert not wrong, "\n".join(wrong)
     assert kernel_calls() > before
 
