@@ -4,6 +4,7 @@ import pytest
 import torch
 from torch.nn import functional
 from torch.testing import assert_close
+from torch.utils.checkpoint import checkpoint
 
 from warpsmith.backend import capture, compilation, internals
 from warpsmith.backend.compiler import Compiler
@@ -64,3 +65,33 @@ def test_a_scatter_runs_after_its_target_is_filled():
     with internals.inductor_config.patch(fx_graph_cache=False), internals.without_autograd_cache():
         found = gradient(compilation.torch_compile(function), x)
     assert_close(found, gradient(function, x))
+
+
+def shifted(x):
+    """Inductor keeps this sum in float32, and recomputes it in the backward pass."""
+    return x + x[:, :1] / 4
+
+
+EXTREMES = [
+    lambda x: shifted(x).masked_fill(torch.arange(33) % 3 == 0, -torch.inf).amax(-1),
+    lambda x: shifted(x).t().amin(0),
+    lambda x: shifted(x).max().expand(16),
+    lambda x: shifted(x).norm(torch.inf, -1),
+    lambda x: checkpoint(lambda x: shifted(x).amax(-1), x, use_reentrant=False),
+]
+
+
+@pytest.mark.parametrize("dtype", [torch.bfloat16, torch.float16])
+def test_a_16_bit_maximum_finds_its_elements(dtype):
+    def function(x):
+        return torch.stack([extreme(part) for extreme, part in zip(EXTREMES, x, strict=True)])
+
+    def backend(graph, inputs):
+        internals.note_frame()
+        return compilation.run_inductor(graph, inputs, {}, lambda *_: {}, "")
+
+    torch.manual_seed(0)
+    x = torch.randn(len(EXTREMES), 16, 33, dtype=dtype, requires_grad=True)
+    with internals.without_autograd_cache():
+        found = gradient(torch.compile(function, backend=backend, fullgraph=True), x)
+    assert_close(found, gradient(function, x), atol=0.02, rtol=0.02)

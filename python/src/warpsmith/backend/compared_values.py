@@ -15,6 +15,7 @@ from torch.utils.checkpoint import CheckpointPolicy
 
 _COMPARISONS = {getattr(torch.ops.aten, name) for name in ("eq", "ne", "lt", "le", "gt", "ge")}
 _KEY = "warpsmith_pinned"
+_TAG = "partitioner_tag"
 
 
 def is_pinned(node: Any) -> bool:
@@ -72,6 +73,36 @@ def save_checkpoint_results(joint: Any) -> None:
     sources = _closure(operands, lambda one: () if _is_checkpointed(one) else _tensor_operands(one))
     for result in filter(_is_checkpointed, sources):
         result.meta["recompute"] = CheckpointPolicy.MUST_SAVE
+
+
+def _is_backward(node: Any) -> bool:
+    return node.meta.get(_TAG) in ("is_backward", "must_be_in_backward")
+
+
+def _is_half_precision_equality(node: Any) -> bool:
+    """Returns whether the backward pass tests two 16-bit forward values for equality."""
+    if node.target is not torch.ops.aten.eq.Tensor or not _is_backward(node):
+        return False
+    sources = _compared(node)
+    if not sources or any(str(one.target).startswith("tangents") for one in sources):
+        return False
+    return node.args[0].meta["val"].dtype in (torch.bfloat16, torch.float16)
+
+
+def save_half_precision_operands(joint: Any) -> None:
+    """Makes the backward pass test the stored values of 16-bit operands for equality.
+
+    Inductor computes them in float32 and rounds only what it stores. An element that it recomputes,
+    or compares within the forward pass, therefore misses its rounded maximum.
+    """
+    equalities = filter(_is_half_precision_equality, joint.nodes)
+    for node in _closure(
+        equalities, lambda one: _tensor_operands(one) if _is_backward(one) else ()
+    ):
+        if _is_backward(node):
+            node.meta[_TAG] = "must_be_in_backward"
+        else:
+            node.meta["recompute"] = CheckpointPolicy.MUST_SAVE
 
 
 def pin(forward: Any, backward: Any) -> None:

@@ -111,6 +111,7 @@ def compile_pinned(
     def saving(joint: Any, *others: Any, **options: Any) -> Any:
         # Only Inductor needs this, because eager PyTorch recomputes the same bits.
         compared_values.save_checkpoint_results(joint.graph)
+        compared_values.save_half_precision_operands(joint.graph)
         return partition(joint, *others, **options)
 
     pinning = _pinning(saving, backwards)

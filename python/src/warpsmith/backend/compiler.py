@@ -22,7 +22,7 @@ Regions = tuple[list[Occurrence], Occurrence | None]
 
 aten = torch.ops.aten
 # Raise this number when the rules of replacement change, so that no cached graph follows old ones.
-_RULES_VERSION = 6
+_RULES_VERSION = 7
 
 
 def _distance(entry: Entry, slots: Sequence[Any]) -> Any:
