@@ -34,6 +34,7 @@ using import "trajectory.capnp".PolicyVersion;
 using import "trajectory.capnp".Step;
 using import "trajectory.capnp".Turn;
 using import "run.capnp".PolicySpec;
+using import "worker.capnp".ServerLoad;
 using import "worker.capnp".WeightsAnnouncement;
 $Cxx.namespace("warpsmith::wire");
 
@@ -330,6 +331,7 @@ struct Move {
   generation @1 :Generation;
   problem @2 :Text;  # instead of it: why the policy cannot write for this task, now or later
   weightsHeld @3 :Bool;  # The problem is a failed update of the server's weights, which may pass.
+  servers @4 :ServerLoad $Record.optional;  # Only a trained language model's move has it.
 }
 
 struct WeightsLoaded {

@@ -229,11 +229,19 @@ struct WeightsValidated {
   best @3 :Bool;  # The learner must keep the weights as the run's best checkpoint.
 }
 
+struct GroupSignal {
+  # Whether the rewards of a finished group gave the policy a gradient.
+  group @0 :UInt64 $Record.type("GroupId");
+  task @1 :Text $Record.type("TaskId");
+  hasGradient @2 :Bool;
+}
+
 struct TrajectoriesTaken {
   # These trajectories no longer wait for a step, so the coordinator may admit others. This is not an
   # acknowledgement: the learner repeats it until a checkpoint reports their fate.
   run @0 :UInt64 $Record.type("RunId");
   watermark @1 :TrainingWatermark;
+  signals @2 :List(GroupSignal);  # of the groups that were taken last
 }
 
 struct LearnerMessage {
@@ -287,6 +295,25 @@ struct GroupsSettled {
   endSeq @2 :UInt64;  # The accepted trajectories of these groups lie below this sequence number.
 }
 
+struct OpenGroup {
+  group @0 :UInt64 $Record.type("GroupId");
+  episodes @1 :UInt32;  # These are queued or running.
+  oldestStep @2 :UInt64;  # None of them has or will have a token of an older learner step.
+}
+
+struct OpenGroups {
+  # The groups of a run that the learner must leave a step for. The coordinator sends it when a group
+  # ends, and in reply to each heartbeat.
+  run @0 :UInt64 $Record.type("RunId");
+  open @1 :List(OpenGroup);  # ascending
+  nextGroup @2 :UInt64 $Record.type("GroupId");
+  # Each other group below this one has ended, or has had no worker for a while.
+  endSeq @3 :UInt64;  # The run's accepted trajectories lie below this sequence number.
+  staleness @4 :UInt32;  # the limit that applies now
+  epoch @5 :UInt64;  # of the coordinator
+  number @6 :UInt64;  # It grows with each such message of one epoch.
+}
+
 struct AckCheckpoint {
   run @0 :UInt64 $Record.type("RunId");
   version @1 :PolicyVersion;
@@ -314,6 +341,7 @@ struct CoordinatorToLearner {
     groupsSettled @12 :GroupsSettled;
     clusterFacts @13 :ClusterFacts;
     retryStep @14 :RetryStep;
+    openGroups @15 :OpenGroups;
   }
 }
 

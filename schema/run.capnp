@@ -70,6 +70,8 @@ struct Algorithm {
   # A supervised run only scores this share of its demonstrations (learner/core/held_out.h).
   rewardFunction @30 :Text $Record.critical("objective");
   # The learner calls the Python function of this name in its model list on each group.
+  adaptsStaleness @31 :Bool;
+  # The coordinator derives the limit from the cluster and the batch, and `staleness` is its maximum.
 }
 
 struct PolicySetting {

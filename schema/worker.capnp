@@ -47,6 +47,9 @@ struct RegisterWorker {
   # Empty (release 0.1): its name.
   lacks @9 :List(MissingPart);
   node @10 :Text;  # It names the machine. An earlier release sends none, and `place` has its host.
+  samplingCredits @11 :UInt32;
+  # The worker holds so many episodes of trained language models beside its `credits`, as far as
+  # their servers have room. It is 0 if the operator has set the worker's capacity.
 }
 
 struct Heartbeat {
@@ -130,6 +133,18 @@ struct WeightsRefused {
   why @2 :Text;
 }
 
+struct ServerLoad {
+  # A worker's view of the servers of one trained model. The figures are sums over all replicas, and
+  # include the requests of other workers.
+  model @0 :Text;  # its name in the model list
+  replicas @1 :UInt32;
+  room @2 :UInt32;  # The servers are kept full by so many open requests.
+  slots @3 :UInt32;  # They are estimated to decode so many sequences at once.
+  running @4 :UInt32;
+  waiting @5 :UInt32;  # These are queued in a server or in this worker.
+  capped @6 :Bool;  # The model's `concurrency` sets `room`, and the servers could take more.
+}
+
 struct Leaving {
   # The worker stops: give it nothing more; what it holds will be finished or comes back as
   # JobFailed.
@@ -150,6 +165,7 @@ struct WorkerMessage {
     askTask @10 :AskTask;
     askSteps @11 :AskSteps;
     askArchive @12 :AskArchive;
+    serverLoad @13 :ServerLoad;
   }
 }
 
@@ -256,7 +272,8 @@ struct WeightsAnnouncement {
   stopIds @11 :List(Int32);  # These tokens end a reply, beside the tokenizer's end of sequence.
   contextTokens @12 :Int64;  # This applies to a run that sets none. 0 leaves the default.
   nextGroup @13 :UInt64;
-  # The place in the task order that the run's start checkpoint had reached, or 0.
+  # The first place in the task order that the run's start checkpoint had not consumed, or 0.
+  consumedGroups @14 :List(UInt64);  # That checkpoint had consumed these later places, ascending.
 }
 
 struct HeartbeatReply {

@@ -57,6 +57,7 @@ struct ClusterState {
   RedisHealth redis;
   SafeguardHealth safeguards;
   std::string learner_upload_error;  // It comes from the last heartbeat.
+  std::map<std::string, ServerLoad> server_loads;  // the last report on each model
 
   TimePoint now;  // This is the time of the current step, or of the last one.
 };

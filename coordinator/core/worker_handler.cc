@@ -38,6 +38,8 @@ void WorkerHandler::On(TimePoint now, WorkerSaid& event) {
       if (auto read = AnswerArchiveRequest(now, worker->id, message, state_.jobs, state_.leases,
                                            state_.runs))
         outbox_.Emit(*std::move(read));
+    } else if constexpr (std::is_same_v<Message, ServerLoad>) {
+      state_.server_loads[message.model] = message;
     } else if constexpr (requires { results_.OnWorker(now, *worker, message); }) {
       results_.OnWorker(now, *worker, message);
     } else {

@@ -220,6 +220,8 @@ Status Learner::On(const GroupsSettled& message) {
   return {};
 }
 
+Status Learner::On(const OpenGroups& /*message*/) { return {}; }
+
 Status Learner::On(const AckCheckpoint& message) {
   const auto run = runs_.find(message.run);
   if (run == runs_.end()) return {};

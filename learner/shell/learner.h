@@ -78,6 +78,7 @@ class Learner {
   Status On(const TrainRun& message);
   Status On(const CloseRun& message);
   Status On(const GroupsSettled& message);
+  Status On(const OpenGroups& message);
   Status On(const AckCheckpoint& message);
   Status On(const RetryStep& message);
   Status On(const ForgetRun& message);

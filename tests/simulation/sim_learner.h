@@ -103,6 +103,7 @@ class SimLearner {
   void On(const TrainRun& message);
   void On(const CloseRun& message);
   void On(const GroupsSettled& message);
+  void On(const OpenGroups& /*message*/) {}
   void On(const RetryStep& /*message*/) {}  // This learner calls no reward function.
   void On(const ClusterFacts& /*message*/) {}
   void On(const AckCheckpoint& message);
