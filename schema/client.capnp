@@ -25,6 +25,7 @@ using import "run.capnp".RunSpec;
 using import "run.capnp".RunState;
 using import "run.capnp".TaskPack;
 using import "learner.capnp".DiscardCount;
+using import "learner.capnp".RunThroughput;
 using import "learner.capnp".StepReport;
 using import "learner.capnp".StepsWithoutGradient;
 using import "learner.capnp".SupervisedProgress;
@@ -433,6 +434,7 @@ struct RunStatus {
   owner @31 :Text;  # The token or key with this name submitted the run. It is empty without either.
   discards @32 :List(DiscardCount);  # The learner did not train on these episodes.
   stepsWithoutGradient @33 :StepsWithoutGradient;
+  throughput @34 :RunThroughput $Record.optional;  # as of the last reported step; null before the first
 }
 
 struct CordonStatus {

@@ -87,6 +87,37 @@ struct DiscardCount {
   dropped @3 :Int64;  # These had no reward or no peer, or dynamic sampling replaced their group.
 }
 
+enum Bottleneck {
+  # What limits the rate of a training run (coordinator/core/bottleneck.h).
+  unknown @0;
+  modelServers @1;
+  trainer @2;
+  evaluators @3;
+  staleness @4;  # The run file's limit keeps new groups from starting.
+  batchSize @5;  # The adaptive limit does so, and it is at its maximum.
+  workerCapacity @6;
+  modelConcurrency @7;
+  validation @8;
+  scheduling @9;  # A pause, a quota, other work or a missing service holds the run back.
+}
+
+struct RunThroughput {
+  # The rates and busy shares of a training run. They cover several steps, because steps come in
+  # bursts. A share is between 0 and 1.
+  steps @0 :UInt32;
+  seconds @1 :Float64;  # Those steps spanned so much time on the coordinator's clock.
+  episodesPerS @2 :Float64;  # finished training episodes
+  tokensPerS @3 :Float64;  # sampled reply tokens of training episodes
+  serversBusy @4 :List(Float64) $Record.optional;
+  # This share of the model servers' sequence slots was in use. It is null if no worker reported a load.
+  evaluatorsBusy @5 :Float64;  # Evaluations of any run or job held this share of the devices' time.
+  trainerBusy @6 :Float64;  # The trainer computed this run's steps for this share of the time.
+  meanStaleness @7 :Float64;  # of the trained episodes, in steps
+  maxStaleness @8 :UInt32;
+  bottleneck @9 :Bottleneck;
+  advice @10 :Text;  # It names the setting or the GPUs that would lift the bottleneck.
+}
+
 struct StepReport {
   # What one step of the learner did, for the learning curve.
   step @0 :UInt64;
@@ -119,6 +150,9 @@ struct StepReport {
   note @25 :Text;  # The run's status shows this remark of the training engine.
   discards @26 :List(DiscardCount);  # These episodes were discarded while the batch was filled.
   noGradient @27 :Text;  # It says why the step had no gradient to learn from. It is empty otherwise.
+  maxStaleness @28 :UInt32;  # of the batch's oldest episode, in steps
+  throughput @29 :RunThroughput $Record.optional;
+  # The coordinator adds it. It is null for a step that began before the coordinator started.
 }
 
 enum TurnUse {

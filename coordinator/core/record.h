@@ -88,6 +88,7 @@ struct RunChanged {
   std::vector<DiscardCount> discards = {};
   StepsWithoutGradient steps_without_gradient = {};
   bool paused_by_operator = false;  // A submitter cannot resume the run.
+  std::optional<RunThroughput> throughput = std::nullopt;
   bool live() const { return state == RunState::kRunning || state == RunState::kFinishing; }
   bool operator==(const RunChanged&) const = default;
 };

@@ -756,6 +756,21 @@ export interface RunStatus {
   owner: string;
   discards: DiscardCount[];
   steps_without_gradient: StepsWithoutGradient;
+  throughput: RunThroughput | null;
+}
+
+export interface RunThroughput {
+  steps: number;
+  seconds: number | null;
+  episodes_per_s: number | null;
+  tokens_per_s: number | null;
+  servers_busy: number | null;
+  evaluators_busy: number | null;
+  trainer_busy: number | null;
+  mean_staleness: number | null;
+  max_staleness: number;
+  bottleneck: "unknown" | "model_servers" | "trainer" | "evaluators" | "staleness" | "batch_size" | "worker_capacity" | "model_concurrency" | "validation" | "scheduling";
+  advice: string;
 }
 
 export interface SafeguardWarning {
@@ -880,6 +895,8 @@ export interface StepReport {
   note: string;
   discards: DiscardCount[];
   no_gradient: string;
+  max_staleness: number;
+  throughput: RunThroughput | null;
 }
 
 export interface StepsPage {
