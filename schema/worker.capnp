@@ -4,6 +4,7 @@
 using Cxx = import "/capnp/c++.capnp";
 using Record = import "record.capnp";
 using import "device.capnp".DeviceFacts;
+using import "device.capnp".DeviceKind;
 using import "device.capnp".GpuState;
 using import "device.capnp".MissingPart;
 using import "outcome.capnp".Evaluation;
@@ -52,10 +53,17 @@ struct RegisterWorker {
   # their servers have room. It is 0 if the operator has set the worker's capacity.
 }
 
+struct DeviceTime {
+  kind @0 :DeviceKind;
+  seconds @1 :Float64;
+}
+
 struct Heartbeat {
   # Says "I am here"; renews no lease.
   gpus @0 :List(GpuState);  # of a worker, as it saw them last; for people, never for a decision
   objectStoreError @1 :Text;  # A learner's transfers to object storage are failing with this error.
+  deviceTime @2 :List(DeviceTime);
+  # The evaluations and tool calls that a worker finished since its last heartbeat held its devices so long.
 }
 
 struct Progress {
