@@ -40,12 +40,6 @@ size_t ReadUpload(char* bytes, size_t size, size_t count, void* from) {
   return static_cast<HttpUpload*>(from)->read({bytes, size * count});
 }
 
-std::string UrlOfPath(const HttpEndpoint& endpoint, const std::string& path) {
-  std::string url = endpoint.url;
-  if (url.ends_with("/v1")) url.resize(url.size() - 3);
-  return url + path;
-}
-
 // The transfer must write into `received`.
 Result<HttpResponse> Perform(const HttpTransfer& transfer, const std::string& path,
                              std::string& received) {
@@ -65,6 +59,12 @@ Result<std::string> SuccessfulBody(HttpResponse reply, const std::string& path,
 }
 
 }  // namespace
+
+std::string UrlOfPath(const HttpEndpoint& endpoint, const std::string& path) {
+  std::string url = endpoint.url;
+  if (url.ends_with("/v1")) url.resize(url.size() - 3);
+  return url + path;
+}
 
 HttpTransfer::HttpTransfer(const HttpEndpoint& endpoint, const std::string& url,
                            const std::string& body, Duration timeout, curl_write_callback write,

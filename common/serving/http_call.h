@@ -18,6 +18,9 @@
 
 namespace warpsmith {
 
+// Returns the endpoint's address without its /v1, followed by `path`.
+[[nodiscard]] std::string UrlOfPath(const HttpEndpoint& endpoint, const std::string& path);
+
 // One transfer that is set up but not performed. `body` and `to` must outlive it.
 class HttpTransfer {
  public:

@@ -8,7 +8,7 @@
 //   model = "Qwen/Qwen3-Coder-30B-A3B"      # as the server calls it; default: the only one it has
 //   key_env = "QWEN_KEY"                    # the variable that holds the key, or key_file = "..."
 //   admin_key_env = "QWEN_ADMIN_KEY"        # for weight updates, or admin_key_file; default: key
-//   concurrency = 16                        # requests at once per replica; default: 16 per GPU
+//   concurrency = 16                        # most requests per worker and replica
 //   timeout_s = 600                         # for one whole reply; default: by its token limit
 //   patience_s = 1200                       # with a server that is away
 //   backoff_s = 1                           # before the second try; doubles up to a minute
@@ -85,7 +85,9 @@ struct ModelServer {
   std::vector<Replica> replicas;
   ModelTraining training;
   const Dialect* dialect = nullptr;
-  int concurrency = 16;
+  // A worker has at most this many requests at a replica. A model that can be trained has no such
+  // limit by default, because its requests follow the servers' load.
+  std::optional<int> concurrency;
   double prompt_price = 0, reply_price = 0;  // of a million tokens
   double cached_price = 0;
   int64_t context_tokens = 0;  // The value 0 means unknown.

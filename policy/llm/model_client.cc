@@ -247,7 +247,7 @@ void ModelClient::Run() {
         if (question->not_before > Now())
           next = std::min(next, question->not_before);
         else if (const Replica* replica = loop.Choose(*question);
-                 loop.open_at[replica] < question->server->concurrency)
+                 loop.open_at[replica] < question->server->concurrency.value_or(1))
           loop.Begin(question, replica);
       }
       std::vector<CURL*> dropped;
