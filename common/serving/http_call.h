@@ -68,8 +68,8 @@ struct HttpUpload {
 [[nodiscard]] Result<std::string> CallServer(const HttpEndpoint& endpoint, const std::string& path,
                                              const std::string& body, std::stop_token stop = {});
 
-// A weight update waits for the replies under way, and then reads a whole model. Its callers know
-// no run's token limit, so a model without `timeout_s` counts with kBaseReplyTimeout.
+// A weight update may read a whole model, and SGLang unloads an adapter only after its replies. The
+// callers know no run's token limit, so a model without `timeout_s` counts with kBaseReplyTimeout.
 [[nodiscard]] Duration WeightUpdateTimeout(const ModelServer& model);
 
 // As CallServer, for a route that lists or loads weights. It sends the key that the route takes,

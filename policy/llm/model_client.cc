@@ -217,6 +217,7 @@ Ended Judge(CURL* easy, CURLcode code, bool too_large, const std::string& receiv
     if (ended.end.rejects_field) ended.why += (ended.why.ends_with('.') ? " " : ". ") + advice;
     if (IsUnknownAdapter(received)) ended.end.status = 404;
     ended.end.out_of_quota = IsOutOfQuota(received);
+    if (IsPausedRefusal(ended.end.status, received)) ended.end.kind = TryEnd::Kind::kPaused;
     return ended;
   }
   const Result<std::string> body =
@@ -293,7 +294,8 @@ void ModelClient::Run() {
         if (after != AfterTry::kAgain) questions_.erase(question->id);
         if (after == AfterTry::kDone) replied_[question->server] = Now();
       }
-      if (after != AfterTry::kDone)
+      const bool paused = ended.end.kind == TryEnd::Kind::kPaused;
+      if (after != AfterTry::kDone && !(paused && after == AfterTry::kAgain))
         LogWarn("model_did_not_reply", {{"model", server.name},
                                         {"why", ended.why},
                                         {"then", after == AfterTry::kAgain  ? "tried again"
@@ -308,9 +310,10 @@ void ModelClient::Run() {
       if (after == AfterTry::kLost)
         question->done(LostReply{ended.why, ended.end.status, refusal}, question->timeouts);
       if (after == AfterTry::kRefused)
-        question->done(NoModel{ended.why, ended.end.status == 404, away && !ended.end.out_of_quota,
-                               ended.end.out_of_quota, ended.end.status, refusal},
-                       question->timeouts);
+        question->done(
+            NoModel{ended.why, ended.end.status == 404, paused || (away && !ended.end.out_of_quota),
+                    ended.end.out_of_quota, ended.end.status, refusal},
+            question->timeouts);
     }
     if (ended_any) continue;
     const long wait = std::clamp<long>(Ms(next - Now()), 0, kIdleMs);

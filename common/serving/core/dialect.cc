@@ -134,18 +134,20 @@ void ReadVersions(const Json& json, const Json& choice, ModelReply& reply) {
     const bool begins = reply.versions.empty();
     if (begins ? first != 0
                : first <= reply.versions.back().first || first >= std::ssize(reply.ids))
-      return;
+      return false;
     reply.weights = name;
     const auto number = NumberIn(name);
     reply.versions.push_back(
         {static_cast<uint32_t>(first), number ? PolicyVersion{1, *number} : PolicyVersion{}});
+    return true;
   };
   const Json* metadata = Member(json, "metadata", Json::value_t::object);
   const Json* spans = Member(choice, "weight_versions", Json::value_t::array);
   if (!spans && metadata) spans = Member(*metadata, "weight_versions", Json::value_t::array);
   if (spans)
     for (const Json& span : *spans)
-      if (span.is_object()) add(CountIn(span, "start"), TextIn(span, "version"));
+      if (span.is_object() && add(CountIn(span, "start"), TextIn(span, "version")))
+        reply.span_weights.push_back(reply.weights);
   const std::string last = metadata ? TextIn(*metadata, "weight_version") : "";
   if (reply.versions.empty() && !last.empty()) add(0, last);
 }
@@ -242,6 +244,7 @@ std::string WriteRequest(const Dialect& dialect, const ModelRequest& request) {
   if (!request.adapter.empty()) json[std::string(dialect.adapter_field)] = request.adapter;
   if (!request.stop_ids.empty()) json["stop_token_ids"] = request.stop_ids;
   if (request.names_weights && dialect.name == "vllm") json["return_weight_versions"] = true;
+  if (!request.cache_salt.empty()) json["cache_salt"] = request.cache_salt;
   if (request.exact_sampling) {
     json.erase("parallel_tool_calls");
     json.update({{"temperature", request.temperature.value_or(1)},

@@ -58,6 +58,7 @@ struct ModelRequest {
   bool exact_sampling = false;
   std::string adapter;              // empty: none
   bool names_weights = false;       // The reply is to name the server's weights.
+  std::string cache_salt;           // Only requests with equal salts share cached prefixes.
   std::vector<const Tool*> tools;   // that it may call
   std::vector<ToolExchange> calls;  // that it made since the prompt, with their answers
   bool may_call = true;             // once more
@@ -87,6 +88,8 @@ struct ModelReply {
   std::vector<float> log_probs;
   // Of the weights, where the server names them: {1, the number in their name}; {0, 0}: no number.
   std::vector<VersionSpan> versions;
+  // These name the weights of each of `versions`. It is empty if the server names only `weights`.
+  std::vector<std::string> span_weights;
   std::string weights;      // the name of those that wrote its end; empty: the server gave none
   std::string served;       // model and version of its weights, as the server names them
   std::string disbelieved;  // what was left out since it cannot be; empty: nothing

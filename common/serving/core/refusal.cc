@@ -60,6 +60,10 @@ bool IsUnknownAdapter(std::string_view body) {
                       "Failed to implicitly load LoRA adapter"});
 }
 
+bool IsPausedRefusal(int status, std::string_view body) {
+  return status == 503 && ContainsAny(body, {"is paused"});
+}
+
 // These phrases are OpenAI's, Anthropic's and Gemini's.
 bool IsOutOfQuota(std::string_view body) {
   return ContainsAny(body, {"insufficient_quota", "credit balance is too low", "RequestsPerDay"});

@@ -15,6 +15,10 @@ namespace warpsmith {
 // Returns whether SGLang refused an adapter that it does not hold. Such refusals have status 400.
 [[nodiscard]] bool IsUnknownAdapter(std::string_view body);
 
+// Returns whether vLLM refused a request because a trainer has paused it with `mode=wait` or
+// `mode=abort`. Warpsmith's own pauses queue new requests instead.
+[[nodiscard]] bool IsPausedRefusal(int status, std::string_view body);
+
 // Returns whether the account's credit or daily quota is exhausted, so that a retry is pointless.
 [[nodiscard]] bool IsOutOfQuota(std::string_view body);
 

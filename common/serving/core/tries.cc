@@ -3,6 +3,15 @@
 #include <algorithm>
 
 namespace warpsmith {
+namespace {
+
+// The wait for a paused server grows with the pause, so a request starts soon after a pause of any
+// length, and the server does not tokenize the same prompt hundreds of times a second.
+constexpr int kPauseToWaitRatio = 8;
+constexpr Duration kShortestPausedWait = std::chrono::milliseconds(2);
+constexpr Duration kLongestPausedWait = std::chrono::seconds(1);
+
+}  // namespace
 
 TryEnd::Kind KindOfStatus(int status) {
   switch (status) {
@@ -21,6 +30,13 @@ TryEnd::Kind KindOfStatus(int status) {
 
 AfterTry Tries::After(TimePoint now, const TryEnd& end, std::optional<TimePoint> last_reply) {
   if (end.out_of_quota) return AfterTry::kRefused;
+  if (end.kind == TryEnd::Kind::kPaused) {
+    paused_since_ = paused_since_.value_or(now);
+    wait_ = std::clamp<Duration>((now - *paused_since_) / kPauseToWaitRatio, kShortestPausedWait,
+                                 kLongestPausedWait);
+    return now - *paused_since_ <= rules_.patience ? AfterTry::kAgain : AfterTry::kRefused;
+  }
+  paused_since_.reset();
   wait_ = std::min(rules_.longest_backoff, rules_.backoff * (1 << std::min(count_++, 20)));
   if (end.retry_after) wait_ = std::max(wait_, *end.retry_after);
   const bool patient = now + wait_ - began_ <= rules_.patience;
@@ -32,6 +48,7 @@ AfterTry Tries::After(TimePoint now, const TryEnd& end, std::optional<TimePoint>
     }
     case TryEnd::Kind::kBroken:
       return ++broken_ < rules_.broken && patient ? AfterTry::kAgain : AfterTry::kLost;
+    case TryEnd::Kind::kPaused:
     case TryEnd::Kind::kAway: break;
   }
   if (patient) return AfterTry::kAgain;

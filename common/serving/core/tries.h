@@ -3,6 +3,7 @@
 //   how it ended                         what then
 //   a whole reply                        done
 //   no connection, 429, 502-504, 529     again, as long as patience lasts
+//   503 from a paused server             the same, but at short intervals
 //   500, or a reply that breaks off,     again, `broken` times; then the turn is lost, and is
 //   is late, too large or none at all    masked
 //   401 to 404, an exhausted quota or    refused: nothing helps but the operator
@@ -26,7 +27,7 @@ struct TryRules {
 
 // How a try ended.
 struct TryEnd {
-  enum class Kind { kReplied, kAway, kBroken, kRefused } kind = Kind::kReplied;
+  enum class Kind { kReplied, kAway, kPaused, kBroken, kRefused } kind = Kind::kReplied;
   int status = 0;                       // of HTTP; 0: there was none
   std::optional<Duration> retry_after;  // as the server asks
   bool out_of_quota = false;            // Waiting would not help, though the status may be 429.
@@ -52,6 +53,7 @@ class Tries {
   TimePoint began_;
   int count_ = 0, broken_ = 0;
   Duration wait_{};
+  std::optional<TimePoint> paused_since_;
 };
 
 }  // namespace warpsmith
