@@ -38,6 +38,7 @@ class EpisodeMerger {
                                          .length = generation.ids.size(),
                                          .log_probs = generation.log_probs,
                                          .version = OldestVersion(generation).step,
+                                         .fresh = generation.versions.size() <= 1,
                                          .turn = turns_read_ - 1});
     return sequences_.back().samples.back();
   }
@@ -87,12 +88,15 @@ void AddEpisodeForCritic(size_t episode, const Trajectory& trajectory, const Alg
   merger.MoveTo(sequences);
 }
 
-void MarkFresh(std::vector<TokenSequence>& sequences) {
+// Leaves `fresh` set only on the newest of the samples that have it.
+void KeepNewestFresh(std::vector<TokenSequence>& sequences) {
   uint64_t newest = 0;
   for (const TokenSequence& sequence : sequences)
-    for (const TokenSample& sample : sequence.samples) newest = std::max(newest, sample.version);
+    for (const TokenSample& sample : sequence.samples)
+      if (sample.fresh) newest = std::max(newest, sample.version);
   for (TokenSequence& sequence : sequences)
-    for (TokenSample& sample : sequence.samples) sample.fresh = sample.version == newest;
+    for (TokenSample& sample : sequence.samples)
+      sample.fresh = sample.fresh && sample.version == newest;
 }
 
 }  // namespace
@@ -131,7 +135,7 @@ Result<std::vector<TokenSequence>> TokenSequences(const Algorithm& algorithm,
       merger.MoveTo(sequences);
     }
   }
-  MarkFresh(sequences);
+  KeepNewestFresh(sequences);
   return sequences;
 }
 
@@ -177,6 +181,13 @@ size_t DropEpisodes(std::vector<TokenSequence>& sequences, const std::set<size_t
   std::erase_if(sequences,
                 [&](const TokenSequence& each) { return episodes.contains(each.episode); });
   return before - SampleCount(sequences);
+}
+
+std::optional<uint64_t> FreshVersion(std::span<const TokenSequence> sequences) {
+  for (const TokenSequence& sequence : sequences)
+    for (const TokenSample& sample : sequence.samples)
+      if (sample.fresh) return sample.version;
+  return std::nullopt;
 }
 
 std::vector<TokenSequence> FirstFresh(std::span<const TokenSequence> sequences, size_t count) {

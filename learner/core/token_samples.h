@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -24,8 +25,10 @@ struct TokenSample {
   size_t start = 0;
   size_t length = 0;
   std::span<const float> log_probs;  // as sampled; empty for a demonstration
-  uint64_t version = 0;              // the step of the weights that sampled it
-  bool fresh = false;                // No sample of the batch has newer weights.
+  uint64_t version = 0;              // the step of the oldest weights that sampled it
+  // One version sampled all of it, and no other such sample of the batch is newer. A reply that
+  // spans an update is never fresh, because its later tokens attended to the old KV cache.
+  bool fresh = false;
   double advantage = 0;
   double target = 0;      // of the critic
   Transition transition;  // for an objective with a critic
@@ -74,6 +77,9 @@ struct DemonstratedTurn {
 size_t DropOverlong(std::vector<TokenSequence>& sequences, size_t context_tokens,
                     bool whole_episodes);
 size_t DropEpisodes(std::vector<TokenSequence>& sequences, const std::set<size_t>& episodes);
+
+// Returns the step of the weights that sampled the fresh samples, if there are any.
+[[nodiscard]] std::optional<uint64_t> FreshVersion(std::span<const TokenSequence> sequences);
 
 // Returns the sequences of the first `count` fresh samples, with only those samples.
 [[nodiscard]] std::vector<TokenSequence> FirstFresh(std::span<const TokenSequence> sequences,
