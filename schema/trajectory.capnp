@@ -141,6 +141,17 @@ struct EpisodeSummary {
   newest @5 :PolicyVersion;  # the oldest that any id of the last generation was sampled with
 }
 
+struct TurnScore {
+  # What the advantage estimators and a step's report need to know of a judged candidate.
+  masked @0 :Bool;  # The turn has no reward, and the other members are unset.
+  reward @1 :Float64;
+  speedup @2 :Float64;  # It is 0 unless the candidate was timed.
+  correct @3 :Bool;
+  cheated @4 :Bool;
+  copiesShownKernel @5 :Bool;
+  kernel @6 :UInt64;  # This is the digest of a correct candidate (common/model/same_kernel.h), or 0.
+}
+
 struct TrajectoryId $Record.ordered {
   # Independent of attempt: the first accepted record of an id wins.
   run @0 :UInt64 $Record.type("RunId");
@@ -157,10 +168,10 @@ struct Trajectory $Record.message(16) {
   steps @5 :List(Step);
   leftOut @6 :EpisodeSummary $Record.optional;
   # Of steps that do not travel with it, since they are large: they are asked for (AskSteps).
-  leftOutRewards @7 :List(Float64);
-  # The rewards of those steps, without masked turns. Only a run's stream has them.
-  leftOutCheated @8 :Bool;  # One of those turns was a cheat. Only a run's stream has it.
+  leftOutRewards @7 :List(Float64) $Record.retired;
+  leftOutCheated @8 :Bool $Record.retired;
   leftOutReplyTokens @9 :Int64;  # The replies of those steps have this many ids. It is 0 if that is unknown.
+  leftOutScores @10 :List(TurnScore);  # Only a run's stream has these scores of those steps.
 }
 
 struct AskSteps {

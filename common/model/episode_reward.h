@@ -20,11 +20,18 @@ struct TurnReward {
   bool cheated = false;
 };
 
+// These return a score for each judged turn. A trajectory whose steps were left out has its scores
+// with it, or has none if they could not be read.
+[[nodiscard]] std::vector<TurnScore> ScoresOfTurns(std::span<const TurnView> turns);
+[[nodiscard]] std::vector<TurnScore> ScoresOfEpisode(const Trajectory& episode);
+
 // Returns an entry for each judged turn, which is empty if the turn is masked. With `caps_repeats`,
 // a correct kernel earns at most what its first timing in the episode earned. The best of several
 // timings of one kernel would otherwise beat a single one.
 [[nodiscard]] std::vector<std::optional<TurnReward>> RewardsOfTurns(std::span<const TurnView> turns,
                                                                     bool caps_repeats);
+[[nodiscard]] std::vector<std::optional<TurnReward>> RewardsOfScores(
+    std::span<const TurnScore> scores, bool caps_repeats);
 
 // Returns the entries of the turns that are not masked.
 [[nodiscard]] std::vector<TurnReward> UnmaskedRewards(

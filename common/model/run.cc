@@ -34,6 +34,21 @@ Algorithm DefaultAlgorithm(const RunSpec& spec) {
           .entropy = 0};
 }
 
+int32_t DefaultMaxReplacedGroups(const RunSpec& spec) {
+  constexpr int32_t kReplacedBatches = 3;
+  const Algorithm& algorithm = spec.algorithm;
+  const bool trains = TrainsLanguageModel(spec) && algorithm.objective == Objective::kRl &&
+                      algorithm.learning_rate > 0;
+  // A reward function or the shuffle can give a gradient to a group with equal stored rewards.
+  if (!trains || !algorithm.reward_function.empty() || algorithm.advantage == "shuffled") return 0;
+  return std::min(kReplacedBatches * (algorithm.batch_episodes / algorithm.group),
+                  kMaxReplacedGroups);
+}
+
+bool ReplacesGroups(const Algorithm& algorithm) {
+  return algorithm.objective == Objective::kRl && algorithm.max_replaced_groups > 0;
+}
+
 bool TrainsAllWeights(const RunSpec& spec) {
   return TrainsLanguageModel(spec) && WordOf(PolicyOf(spec), "tuning") == "full";
 }

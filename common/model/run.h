@@ -18,6 +18,13 @@ bool Learns(const RunSpec& spec);
 bool TrainsLanguageModel(const RunSpec& spec);
 // Returns the settings that a run file for this policy gets where it names none.
 Algorithm DefaultAlgorithm(const RunSpec& spec);
+
+constexpr int32_t kMaxReplacedGroups = 65536;
+// Returns the `max_replaced_groups` of a run file that has none. It follows from the other
+// settings.
+[[nodiscard]] int32_t DefaultMaxReplacedGroups(const RunSpec& spec);
+// Returns whether the learner replaces groups without a gradient.
+[[nodiscard]] bool ReplacesGroups(const Algorithm& algorithm);
 // Whether the learner trains all of the model's weights instead of an adapter.
 bool TrainsAllWeights(const RunSpec& spec);
 // Whether the objective has a critic, and whether it maximizes the likelihood of chosen replies.

@@ -27,7 +27,7 @@ constexpr AlgorithmNumber<int> kIntegers[] = {
     {"epochs", &Algorithm::epochs, 1, 64},
     {"checkpoint_steps", &Algorithm::checkpoint_steps, 1, 1000},
     {"minibatches", &Algorithm::minibatches, 1, 65536},
-    {"max_replaced_groups", &Algorithm::max_replaced_groups, 0, 65536},
+    {"max_replaced_groups", &Algorithm::max_replaced_groups, 0, kMaxReplacedGroups},
     {"lr_warmup_steps", &Algorithm::lr_warmup_steps, 0, 1'000'000},
     {"lr_decay_steps", &Algorithm::lr_decay_steps, 0, 1'000'000},
 };

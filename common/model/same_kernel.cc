@@ -5,6 +5,7 @@
 #include <cctype>
 #include <string>
 
+#include "common/base/random.h"
 #include "common/model/triton_source.h"
 
 namespace warpsmith {
@@ -51,6 +52,13 @@ std::string SignificantText(std::string_view source) {
     }
   }
   return text;
+}
+
+uint64_t KernelDigest(std::string_view source) {
+  uint64_t digest = 0;
+  for (const char next : SignificantText(source))
+    digest = MixSeed({digest, static_cast<unsigned char>(next)});
+  return digest;
 }
 
 bool IsSameKernel(std::string_view a, std::string_view b) {

@@ -1,6 +1,7 @@
 // Recognizes a copy of a kernel. Pure.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -12,5 +13,8 @@ namespace warpsmith {
 
 // Returns the part of a source that IsSameKernel compares.
 [[nodiscard]] std::string SignificantText(std::string_view source);
+
+// Returns a digest of that part, which is the same on every machine. It is 0 for an empty part.
+[[nodiscard]] uint64_t KernelDigest(std::string_view source);
 
 }  // namespace warpsmith

@@ -33,9 +33,12 @@ std::vector<TrainedEpisode> BlankTrainedEpisodes(std::span<const Trajectory> bat
 }
 
 std::string WhyNoGradient(const CheckpointDurable& step, Objective objective) {
+  constexpr const char* kEqualRewards =
+      "no turn has an advantage, because each group's rewards are equal or masked";
   const auto count = [&](Fate fate) {
     return std::ranges::count(step.consumed, fate, &ConsumedTrajectory::fate);
   };
+  if (step.report.replaced_groups > 0 && count(Fate::kTrained) == 0) return kEqualRewards;
   if (!step.consumed.empty() && count(Fate::kTrained) == 0)
     return fmt::format("all episodes were discarded ({} stale, {} dropped)", count(Fate::kStale),
                        count(Fate::kDropped));
@@ -56,7 +59,7 @@ std::string WhyNoGradient(const CheckpointDurable& step, Objective objective) {
   if (!why.empty()) return "every turn with an advantage was left out (" + why + ")";
   if (Imitates(objective)) return "no reply was good enough to imitate";
   if (uses[TurnUse::kTrained] > 0) return "all advantages are zero";
-  return "no turn has an advantage, because each group's rewards are equal or masked";
+  return kEqualRewards;
 }
 
 }  // namespace warpsmith

@@ -3,7 +3,7 @@ warpsmith_library(coordinator_core
        dispatch.cc drains.cc eligibility.cc ended_jobs.cc finalists.cc fleet_control.cc gpu_time.cc improvements.cc jobs.cc leaderboard.cc
        learner.cc learner_handler.cc leases.cc ledger.cc lifecycle.cc operator_handler.cc outbox.cc peer_checks.cc puct.cc
        record.cc repeats.cc required_parts.cc result_handler.cc retention.cc runs.cc safeguards.cc shares.cc status_reporter.cc store_image.cc
-       submission_room.cc submissions.cc task_index.cc task_pack_cache.cc task_sampler.cc task_shelf.cc tenant_scope.cc
+       submission_room.cc submissions.cc task_index.cc task_pack_cache.cc task_rests.cc task_sampler.cc task_shelf.cc tenant_scope.cc
        training_notifier.cc training_samples.cc vacancies.cc validation_rounds.cc validation_samples.cc version_line.cc wait_reasons.cc
        worker_handler.cc workers.cc
   DEPS base model scores fmt::fmt)
@@ -15,5 +15,5 @@ warpsmith_test(coordinator_core_test
        device_model_pins_test.cc
        dispatch_test.cc finalists_test.cc fleet_health_test.cc improvements_test.cc jobs_test.cc language_model_runs_test.cc leaderboard_test.cc learner_test.cc leases_test.cc ledger_test.cc runs_test.cc
        puct_test.cc required_parts_test.cc safeguards_test.cc shares_test.cc submission_room_test.cc submissions_test.cc task_pack_cache_test.cc task_sampler_test.cc task_shelf_test.cc
-       tenant_scope_test.cc training_notifier_test.cc validation_rounds_test.cc version_line_test.cc workers_test.cc
+       task_rests_test.cc tenant_scope_test.cc training_notifier_test.cc validation_rounds_test.cc version_line_test.cc workers_test.cc
   DEPS coordinator_core wire)

@@ -99,6 +99,7 @@ void LearnerHandler::On(TimePoint now, LearnerSaid& event) {
       const auto live = state_.live.find(message.run);
       if (live == state_.live.end() || outbox_.StoreStands()) return;
       live->second->ledger.Take(message.watermark);
+      live->second->RecordSignals(message.signals);
       state_.jobs.Touch(message.run);
       // Redis need not hold the batches between two checkpoints, because a restarted learner gets a
       // new stream from the store.

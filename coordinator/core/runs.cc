@@ -155,7 +155,6 @@ std::optional<GroupPlan> TrainingRun::NextGroup(DeviceKind kind) const {
   if (tasks.empty()) return std::nullopt;
 
   GroupPlan plan;
-  plan.group = GroupId(changed_.next_group);
   plan.turns = spec().algorithm.turns;
   int64_t episodes = spec().algorithm.group;
   const int64_t capacity = Capacity();
@@ -173,7 +172,8 @@ std::optional<GroupPlan> TrainingRun::NextGroup(DeviceKind kind) const {
   }
   plan.episodes = static_cast<uint32_t>(std::min(episodes, left / plan.turns));
 
-  plan.task = tasks_.IdOf(sampler_.Draw(changed_.next_group, tasks));
+  plan.group = GroupId(sampler_.SkipResting(changed_.next_group, tasks));
+  plan.task = tasks_.IdOf(sampler_.Draw(plan.group.value(), tasks));
   if (AwaitsArchive(plan)) return std::nullopt;
   return plan;
 }
@@ -183,8 +183,8 @@ void TrainingRun::Admit(const GroupPlan& plan, DeviceKind kind) {
   kinds_ = {kind};
   if (IsValidationGroup(plan.group))
     return validation.AdmitTask(tasks_.ValidationTasks(kind).size());
-  CHECK(plan.group == GroupId(changed_.next_group), "groups are admitted in order");
-  ++changed_.next_group;
+  CHECK(plan.group >= next_group(), "groups are admitted in order");
+  changed_.next_group = plan.group.value() + 1;
   changed_.admitted_evaluations += plan.evaluations();
   CHECK(changed_.admitted_evaluations <= spec().budget_evaluations, "a budget is never overdrawn");
   EpisodesStarted(plan.group, plan.task, plan.episodes);
@@ -234,6 +234,12 @@ void TrainingRun::Evaluated(const TaskId& task, const Judged& judged) {
   CountEvaluation(counters_, task, judged.evaluation.outcome);
   const auto number = tasks_.NumberOf(task);
   if (number && IsRewarded(judged.evaluation.outcome)) sampler_.Rewarded(*number, judged.reward);
+}
+
+void TrainingRun::RecordSignals(const std::vector<GroupSignal>& signals) {
+  for (const GroupSignal& signal : signals)
+    if (const auto task = tasks_.NumberOf(signal.task); task && signal.group < next_group())
+      sampler_.RecordSignal(*task, signal.group.value(), signal.has_gradient);
 }
 
 void TrainingRun::Hold(const TaskPtr& task) {

@@ -137,6 +137,8 @@ class TrainingRun {
   // A live episode of the store, after a restart.
   void Resume(const EpisodePlan& episode);
   void Evaluated(const TaskId& task, const Judged& judged);
+  // Takes the learner's report of which groups had a gradient. It ignores unknown tasks and groups.
+  void RecordSignals(const std::vector<GroupSignal>& signals);
   // Keeps the number of a task that its jobs use, so that workers need not fetch it again.
   void Hold(const TaskPtr& task);
   // An episode has ended with a trajectory: its place in the stream, of a run that learns.

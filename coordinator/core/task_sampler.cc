@@ -40,7 +40,8 @@ TaskSampler::TaskSampler(const RunSpec& spec, size_t tasks)
     : order_(spec.task_order),
       seed_(spec.seed),
       repeats_order_(ArchiveSizeOf(PolicyOf(spec)) > 0 && !Learns(spec)),
-      algorithm_(spec.algorithm) {
+      algorithm_(spec.algorithm),
+      rests_(spec) {
   if (order_ != TaskOrder::kLearningProgress) return;
   trends_.resize(tasks);
   sums_.resize(tasks + 1);
@@ -74,6 +75,15 @@ uint32_t TaskSampler::Draw(uint64_t group, std::span<const uint32_t> eligible) c
     rest -= sums_[task];
   }
   return static_cast<uint32_t>(task);
+}
+
+uint64_t TaskSampler::SkipResting(uint64_t first, std::span<const uint32_t> eligible) const {
+  const uint64_t cycle_groups = eligible.size() * (order_ == TaskOrder::kLearningProgress ? 2 : 1);
+  uint64_t group = first;
+  while (group - first < TaskRests::kMaxSkippedGroups &&
+         rests_.Rests(Draw(group, eligible), group, cycle_groups))
+    ++group;
+  return group;
 }
 
 void TaskSampler::Rewarded(uint32_t task, double reward) {

@@ -17,6 +17,7 @@
 #include <span>
 #include <vector>
 
+#include "coordinator/core/task_rests.h"
 #include "schema/run.h"
 
 namespace warpsmith {
@@ -42,6 +43,12 @@ class TaskSampler {
   // Returns one of `eligible`, which must not be empty and must include every rewarded task.
   [[nodiscard]] uint32_t Draw(uint64_t group, std::span<const uint32_t> eligible) const;
 
+  // Returns the first group from `first` on whose task does not rest (task_rests.h).
+  [[nodiscard]] uint64_t SkipResting(uint64_t first, std::span<const uint32_t> eligible) const;
+  void RecordSignal(uint32_t task, uint64_t group, bool has_gradient) {
+    rests_.Record(task, group, has_gradient);
+  }
+
   // Both do nothing unless the run draws by learning progress.
   void Rewarded(uint32_t task, double reward);
   void SetTrend(uint32_t task, const RewardTrend& trend);
@@ -54,6 +61,7 @@ class TaskSampler {
   uint64_t seed_ = 0;
   bool repeats_order_ = false;
   Algorithm algorithm_;
+  TaskRests rests_;
   std::vector<RewardTrend> trends_;
   // A Fenwick tree of the tasks' progress, indexed from 1. Its integers accumulate no rounding
   // error.

@@ -6,6 +6,7 @@
 #include <map>
 
 #include "common/model/earlier_release.h"
+#include "common/model/episode_reward.h"
 #include "common/model/outcome.h"
 #include "common/model/trajectory.h"
 #include "common/model/weight.h"
@@ -465,6 +466,24 @@ Result<StepsPage> StepsOf(Database& db, const AskSteps& ask) {
 
 namespace {
 
+// Reads only the judged steps and their generations, and holds one pair at a time.
+Result<std::vector<TurnScore>> ReadTurnScores(Database& db, uint64_t job) {
+  std::vector<TurnScore> scores;
+  RETURN_IF_ERROR(db.Each(
+      "SELECT place FROM evaluations WHERE job = ? AND place IS NOT NULL ORDER BY place",
+      [&](const Row& row) -> Status {
+        Steps turn;
+        for (const int64_t place : {row.Int(0) - 1, row.Int(0)}) {
+          ASSIGN_OR_RETURN(Step step, ReadStep(db, job, place));
+          turn.push_back(std::move(step));
+        }
+        for (const TurnScore& score : ScoresOfTurns(TurnsOf(turn))) scores.push_back(score);
+        return {};
+      },
+      job));
+  return scores;
+}
+
 // What goes into the stream, from the columns payload, checksum, run, job: an episode that is small
 // has its steps inside.
 Result<std::string> PayloadOf(Database& db, const Row& stored, bool in_turns) {
@@ -482,19 +501,11 @@ Result<std::string> PayloadOf(Database& db, const Row& stored, bool in_turns) {
       job));
   if (bytes > kInlineBytes && !in_turns) {
     // Dynamic sampling compares a group's rewards before the learner fetches any steps.
-    RETURN_IF_ERROR(db.Each(
-        "SELECT reward, place, outcome FROM evaluations "
-        "WHERE job = ? AND place IS NOT NULL AND outcome != ? ORDER BY place",
-        [&](const Row& row) -> Status {
-          const auto turn = static_cast<uint32_t>(trajectory.left_out_rewards.size());
-          trajectory.left_out_rewards.push_back(row.Real(0));
-          ASSIGN_OR_RETURN(
-              const bool cheated,
-              ReadCheated(db, JobId(job), static_cast<uint32_t>(row.Int(1)), turn, row.Text(2)));
-          trajectory.left_out_cheated |= cheated;
-          return {};
-        },
-        job, OutcomeName(Infrastructure{})));
+    Result<std::vector<TurnScore>> scores = ReadTurnScores(db, job);
+    if (scores)
+      trajectory.left_out_scores = std::move(*scores);
+    else
+      RETURN_IF_ERROR(UnlessBrokenOrPruned(tl::unexpected(scores.error())));
     return Encode(trajectory);
   }
   for (uint32_t place = 0; place < trajectory.left_out->steps; ++place) {

@@ -1,6 +1,7 @@
 // Runs in the store on disk: what is damaged of them, and what those that have ended cost a start.
 #include <gmock/gmock.h>
 
+#include "common/model/episode_reward.h"
 #include "common/model/validation.h"
 #include "common/runtime/files.h"
 #include "common/wire/codec.h"
@@ -117,34 +118,29 @@ TEST_F(StoredRunsTest, ADamagedTrajectoryIsFoundAndHoldsUpNoStream) {
   for (const bool in_turns : {false, true}) EXPECT_EQ(Usable(in_turns), (std::vector{false, true}));
 }
 
-TEST_F(StoredRunsTest, AnEpisodeThatIsTooLargeForTheStreamStillHasItsRewards) {
-  PutRun(kFirst, 2);
-  ASSERT_TRUE(Connect()->Execute("UPDATE records SET size = 2000000"));
-  ASSERT_TRUE(Connect()->Execute("UPDATE evaluations SET reward = job / 4.0"));
-  const auto entries = ReadStream(*Connect(), {kFirst, 0, 10, false});
-  ASSERT_TRUE(entries) << entries.error().message;
-  const Trajectory second = *Decode<Trajectory>(entries->at(1).payload);
-  EXPECT_TRUE(second.steps.empty());
-  EXPECT_EQ(second.left_out_rewards, std::vector{0.5});
-}
-
-TEST_F(StoredRunsTest, AnEpisodeThatIsTooLargeForTheStreamStillShowsACheat) {
+TEST_F(StoredRunsTest, AnEpisodeThatIsTooLargeForTheStreamStillHasItsScores) {
   PutRun(kFirst, 0);
   const TaskId task("small/add");
-  for (const uint32_t seq : {0U, 1U}) {
-    const JobId job(++last_job);
-    const TrajectoryId id{kFirst, GroupId(0), seq};
-    const Rejected rejected{"why", seq == 0 ? RejectionKind::kMistake : RejectionKind::kCheat};
-    const Steps steps = {Generation{}, Judged{{.outcome = rejected}, -1}};
-    Write({JobAdded{job, EpisodePlan{id, task, 1}}, StepsAccepted{job, id, task, {}, steps},
-           TrajectoryAccepted{
-               job, seq, {.id = id, .left_out = Summarize(Trajectory{.steps = steps})}}});
-  }
-  ASSERT_TRUE(Connect()->Execute("UPDATE records SET size = 2000000 WHERE place = 0"));
-  const auto entries = ReadStream(*Connect(), {kFirst, 0, 10, false});
-  ASSERT_TRUE(entries) << entries.error().message;
-  EXPECT_FALSE(Decode<Trajectory>(entries->at(0).payload)->left_out_cheated);
-  EXPECT_TRUE(Decode<Trajectory>(entries->at(1).payload)->left_out_cheated);
+  const JobId job(++last_job);
+  const TrajectoryId id{kFirst, GroupId(0), 0};
+  Steps steps = MakeTurns(task, 0, 2);
+  steps.insert(steps.end(),
+               {Generation{.next = ToolRequest{}, .text = std::string(2'000'000, 'x')}, ToolCall{},
+                Generation{}, Judged{{.outcome = Rejected{"why", RejectionKind::kCheat}}, -1}});
+  const Trajectory whole{.steps = steps};
+  Write({JobAdded{job, EpisodePlan{id, task, 3}}, StepsAccepted{job, id, task, {}, steps},
+         TrajectoryAccepted{job, 0, {.id = id, .left_out = Summarize(whole)}}});
+  const auto streamed = [&] {
+    return Decode<Trajectory>(ReadStream(*Connect(), {kFirst, 0, 10}).value().at(0).payload)
+        .value();
+  };
+  EXPECT_TRUE(streamed().steps.empty());
+  ASSERT_EQ(streamed().left_out_scores, ScoresOfEpisode(whole));
+  EXPECT_NE(streamed().left_out_scores.at(0).kernel, 0U);
+  EXPECT_TRUE(streamed().left_out_scores.at(2).cheated);
+
+  ASSERT_TRUE(Connect()->Execute("UPDATE records SET size = size + 1 WHERE place = 2"));
+  EXPECT_TRUE(streamed().left_out_scores.empty()) << "a damaged step does not hold up the stream";
 }
 
 TEST_F(StoredRunsTest, ARunsDiscardsSurviveARestart) {

@@ -25,6 +25,8 @@ using Turns = std::vector<TurnView>;
 using Rewards = std::vector<std::optional<TurnReward>>;
 
 constexpr double kGrpoDeviationFloor = 0.1;
+// Sums of equal rewards in another order or number differ by less than this fraction.
+constexpr double kReturnRoundingError = 1e-12;
 
 Returns Discounted(const Rewards& rewards, double discount) {
   Returns returns(rewards.size());
@@ -39,27 +41,31 @@ Returns OfWholeEpisode(const Rewards& rewards, std::string_view episode_reward) 
   return Returns(rewards.size(), known.empty() ? 0 : EpisodeReward(episode_reward, known));
 }
 
-void DemoteCopies(std::span<const Trajectory> batch, const std::vector<Turns>& turns,
-                  std::vector<Rewards>& rewards) {
+// An episode as an estimator sees it. Both lists have an entry for each judged candidate.
+struct ScoredEpisode {
+  TrajectoryId id = {};
+  std::vector<TurnScore> scores;
+  std::vector<bool> trainable = {};
+};
+
+// One for each judged candidate; none where the turn is left out.
+using TurnAdvantages = std::vector<std::optional<double>>;
+
+void DemoteCopies(std::span<const ScoredEpisode> batch, std::vector<Rewards>& rewards) {
   std::map<GroupId, double> lowest;
   for (size_t i = 0; i < batch.size(); ++i)
     for (const TurnReward& turn : UnmaskedRewards(rewards[i])) {
       double& of_group = lowest.try_emplace(batch[i].id.group, turn.reward).first->second;
       of_group = std::min(of_group, turn.reward);
     }
-  for (size_t i = 0; i < batch.size(); ++i) {
-    size_t candidate = 0;
-    for (const TurnView& turn : turns[i]) {
-      if (turn.judged == nullptr) continue;
-      std::optional<TurnReward>& entry = rewards[i][candidate++];
-      if (entry && turn.generation->copies_shown_kernel)
-        entry->reward = lowest.at(batch[i].id.group);
-    }
-  }
+  for (size_t i = 0; i < batch.size(); ++i)
+    for (size_t t = 0; t < rewards[i].size(); ++t)
+      if (rewards[i][t] && batch[i].scores[t].copies_shown_kernel)
+        rewards[i][t]->reward = lowest.at(batch[i].id.group);
 }
 
 // The seed depends only on the batch, so a step that is repeated gets the same permutation.
-void Shuffle(std::span<const Trajectory> batch, std::vector<Rewards>& rewards) {
+void Shuffle(std::span<const ScoredEpisode> batch, std::vector<Rewards>& rewards) {
   std::vector<TurnReward*> all;
   for (Rewards& of_episode : rewards)
     for (std::optional<TurnReward>& reward : of_episode)
@@ -98,6 +104,16 @@ constexpr std::array kEstimators = {
               .seeks_best = true},
 };
 
+const Estimator* FindEstimator(std::string_view name) {
+  const auto found = std::ranges::find(kEstimators, name, &Estimator::name);
+  return found == kEstimators.end() ? nullptr : &*found;
+}
+
+bool AreEqualReturns(const std::vector<double>& values) {
+  const auto [lowest, highest] = std::ranges::minmax(values);
+  return highest - lowest <= kReturnRoundingError * std::abs(highest);
+}
+
 std::vector<double> AdvantagesOf(const Estimator& estimator, const std::vector<double>& values) {
   if (estimator.seeks_best) return EntropicAdvantages(values);
   const auto n = static_cast<double>(values.size());
@@ -109,6 +125,43 @@ std::vector<double> AdvantagesOf(const Estimator& estimator, const std::vector<d
   if (estimator.deviation_floor) scale /= std::max(std::sqrt(variance), *estimator.deviation_floor);
   std::vector<double> advantages;
   for (const double value : values) advantages.push_back((value - mean) * scale);
+  return advantages;
+}
+
+std::vector<TurnAdvantages> AdvantagesOfEpisodes(const Estimator& estimator,
+                                                 const Algorithm& algorithm,
+                                                 std::span<const ScoredEpisode> batch) {
+  const bool by_episode = !algorithm.episode_reward.empty();
+  const bool skips_cut = by_episode || (estimator.skips_cut_returns && algorithm.discount > 0);
+  std::vector<TurnAdvantages> advantages;
+  std::vector<Rewards> rewards;
+  std::map<std::pair<GroupId, size_t>, std::vector<size_t>> peers;  // by group and candidate
+  for (size_t i = 0; i < batch.size(); ++i) {
+    const auto& [id, scores, trainable] = batch[i];
+    advantages.emplace_back(scores.size());
+    rewards.push_back(RewardsOfScores(scores, by_episode));
+    // A masked turn ends its episode, so it can only be the last one.
+    if (skips_cut && !scores.empty() && scores.back().masked) continue;
+    for (size_t t = 0; t < scores.size(); ++t)
+      if (trainable[t]) peers[{id.group, t}].push_back(i);
+  }
+  if (estimator.shuffles) Shuffle(batch, rewards);
+  if (estimator.seeks_best) DemoteCopies(batch, rewards);
+  const double discount = estimator.discount.value_or(algorithm.discount);
+  std::vector<Returns> returns;
+  for (const Rewards& of_episode : rewards)
+    returns.push_back(by_episode ? OfWholeEpisode(of_episode, algorithm.episode_reward)
+                                 : Discounted(of_episode, discount));
+  for (const auto& [place, members] : peers) {
+    if (members.size() < 2) continue;
+    const size_t turn = place.second;
+    std::vector<double> values;
+    for (const size_t member : members) values.push_back(returns[member][turn]);
+    const bool equal = AreEqualReturns(values);
+    if (equal && estimator.skips_equal_returns) continue;
+    values = equal ? std::vector<double>(values.size()) : AdvantagesOf(estimator, values);
+    for (size_t m = 0; m < members.size(); ++m) advantages[members[m]][turn] = values[m];
+  }
   return advantages;
 }
 
@@ -163,60 +216,42 @@ bool IsTrainable(const Trajectory& trajectory) {
 Result<std::vector<std::vector<TurnCredit>>> EstimateAdvantages(
     const Algorithm& algorithm, std::span<const Trajectory> batch,
     std::span<const CustomScores> scores) {
-  const std::string& estimator = algorithm.advantage;
-  const auto found = std::find_if(kEstimators.begin(), kEstimators.end(),
-                                  [&](const Estimator& e) { return e.name == estimator; });
-  if (found == kEstimators.end())
+  const Estimator* estimator = FindEstimator(algorithm.advantage);
+  if (estimator == nullptr)
     return Fail(ErrorCode::kInvalidInput,
-                fmt::format("no advantage estimator `{}`: write one of {}", estimator,
+                fmt::format("no advantage estimator `{}`: write one of {}", algorithm.advantage,
                             fmt::join(EstimatorNames(), ", ")));
-
-  struct Peer {
-    size_t trajectory, generation;
-  };
-  std::vector<std::vector<TurnCredit>> credit;
   std::vector<Turns> turns;
-  std::vector<Rewards> rewards(batch.size());
-  std::map<std::pair<GroupId, size_t>, std::vector<Peer>> peers;  // by group and candidate
-  const bool by_episode = !algorithm.episode_reward.empty();
-  const bool skips_cut = by_episode || (found->skips_cut_returns && algorithm.discount > 0);
+  std::vector<ScoredEpisode> episodes;
+  for (const Trajectory& trajectory : batch) {
+    episodes.push_back({.id = trajectory.id, .scores = ScoresOfTurns(TurnsOf(trajectory.steps))});
+    for (const TurnView& turn : turns.emplace_back(SampledTurnsOf(trajectory.steps)))
+      if (turn.judged != nullptr) episodes.back().trainable.push_back(IsTrainable(turn));
+  }
+  const std::vector<TurnAdvantages> estimates =
+      AdvantagesOfEpisodes(*estimator, algorithm, episodes);
+  std::vector<std::vector<TurnCredit>> credit;
   for (size_t i = 0; i < batch.size(); ++i) {
-    turns.push_back(SampledTurnsOf(batch[i].steps));
-    credit.emplace_back(turns[i].size());
-    // A masked turn ends its episode, so it can only be the last one.
-    const bool cut = skips_cut && !turns[i].empty() && turns[i].back().judged != nullptr &&
-                     !IsRewardedTurn(turns[i].back());
-    rewards[i] = RewardsOfTurns(turns[i], by_episode);
-    size_t candidate = 0;
-    for (size_t t = 0; t < turns[i].size(); ++t) {
-      const TurnView& turn = turns[i][t];
-      if (turn.judged == nullptr) continue;
-      if (IsTrainable(turn) && !cut) peers[{batch[i].id.group, candidate}].push_back({i, t});
-      ++candidate;
-    }
+    const bool given = i < scores.size() && !scores[i].advantages.empty();
+    credit.push_back(GivenCredit(turns[i], given ? scores[i].advantages : estimates[i]));
   }
-  if (found->shuffles) Shuffle(batch, rewards);
-  if (found->seeks_best) DemoteCopies(batch, turns, rewards);
-  std::vector<Returns> returns;
-  for (const Rewards& of_episode : rewards)
-    returns.push_back(by_episode
-                          ? OfWholeEpisode(of_episode, algorithm.episode_reward)
-                          : Discounted(of_episode, found->discount.value_or(algorithm.discount)));
-  for (const auto& [place, members] : peers) {
-    if (members.size() < 2) continue;
-    std::vector<double> values;
-    for (const Peer& peer : members) values.push_back(returns[peer.trajectory][place.second]);
-    if (found->skips_equal_returns && std::ranges::min(values) == std::ranges::max(values))
-      continue;
-    const std::vector<double> advantages = AdvantagesOf(*found, values);
-    for (size_t m = 0; m < members.size(); ++m) {
-      const auto [i, t] = members[m];
-      Credit(turns[i], t, advantages[m], credit[i]);
-    }
-  }
-  for (size_t i = 0; i < scores.size(); ++i)
-    if (!scores[i].advantages.empty()) credit[i] = GivenCredit(turns[i], scores[i].advantages);
   return credit;
+}
+
+bool HasAdvantage(const Algorithm& algorithm, std::span<const std::vector<TurnScore>> group) {
+  const Estimator* named = FindEstimator(algorithm.advantage);
+  if (named == nullptr) return true;  // The step reports this error.
+  Estimator estimator = *named;
+  estimator.shuffles = false;
+  std::vector<ScoredEpisode> episodes;
+  for (const std::vector<TurnScore>& scores : group) {
+    episodes.push_back({.scores = scores});
+    for (const TurnScore& turn : scores) episodes.back().trainable.push_back(!turn.masked);
+  }
+  for (const TurnAdvantages& episode : AdvantagesOfEpisodes(estimator, algorithm, episodes))
+    for (const std::optional<double>& advantage : episode)
+      if (advantage.value_or(0) != 0) return true;
+  return false;
 }
 
 std::vector<std::string_view> EstimatorNames() {

@@ -39,6 +39,8 @@
 // and skips an episode that ends in a masked turn. common/model/episode_reward.h says how cheats
 // and repeated kernels count.
 //
+// Before any estimator runs, the learner gives equal kernels equal rewards (shared_rewards.h).
+//
 // Turns are counted by judged candidates. A generation that calls a tool shares the advantage of
 // the candidate that it leads to.
 #pragma once
@@ -76,6 +78,12 @@ struct TurnCredit {
 Result<std::vector<std::vector<TurnCredit>>> EstimateAdvantages(
     const Algorithm& algorithm, std::span<const Trajectory> batch,
     std::span<const CustomScores> scores = {});
+
+// Returns whether EstimateAdvantages would give a turn of this group an advantage other than 0.
+// `group` has an entry for each episode. Under `shuffled`, it judges the rewards before the
+// shuffle.
+[[nodiscard]] bool HasAdvantage(const Algorithm& algorithm,
+                                std::span<const std::vector<TurnScore>> group);
 
 // The names that `algorithm.advantage` may have.
 std::vector<std::string_view> EstimatorNames();

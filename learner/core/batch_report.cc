@@ -1,39 +1,49 @@
 #include "learner/core/batch_report.h"
 
-#include <cmath>
-
-#include "common/model/outcome.h"
+#include "common/model/episode_reward.h"
 
 namespace warpsmith {
+namespace {
+
+double MeanOrZero(double sum, double count) { return count > 0 ? sum / count : 0; }
+
+}  // namespace
 
 StepReport ReportOfBatch(std::span<const Trajectory> batch, uint64_t step) {
+  double behind = 0;
+  for (const Trajectory& trajectory : batch)
+    behind += static_cast<double>(step) - static_cast<double>(Summarize(trajectory).oldest.step);
+  StepReport report{.episodes = static_cast<int32_t>(batch.size()),
+                    .mean_staleness = MeanOrZero(behind, static_cast<double>(batch.size()))};
+  IncludeDroppedTurns(batch, {}, report);
+  return report;
+}
+
+void AppendScores(const Trajectory& episode, std::vector<TurnScore>& turns) {
+  for (const TurnScore& turn : ScoresOfEpisode(episode)) turns.push_back(turn);
+}
+
+void IncludeDroppedTurns(std::span<const Trajectory> batch, std::vector<TurnScore> dropped,
+                         StepReport& report) {
+  std::vector<TurnScore> turns = std::move(dropped);
+  for (const Trajectory& trajectory : batch) AppendScores(trajectory, turns);
   double rewarded = 0;
   double rewards = 0;
   double correct = 0;
   double measured = 0;
   double speedups = 0;
-  double behind = 0;
-  for (const Trajectory& trajectory : batch) {
-    for (const Step& one : trajectory.steps) {
-      const auto* judged = std::get_if<Judged>(&one);
-      if (judged == nullptr || !std::isfinite(judged->reward)) continue;
-      const Outcome& outcome = judged->evaluation.outcome;
-      if (!IsRewarded(outcome)) continue;
-      ++rewarded;
-      rewards += judged->reward;
-      correct += IsCorrect(outcome) ? 1 : 0;
-      if (SpeedupOf(outcome) <= 0) continue;
-      ++measured;
-      speedups += SpeedupOf(outcome);
-    }
-    behind += static_cast<double>(step) - static_cast<double>(Summarize(trajectory).oldest.step);
+  for (const TurnScore& turn : turns) {
+    if (turn.masked) continue;
+    ++rewarded;
+    rewards += turn.reward;
+    correct += turn.correct ? 1 : 0;
+    if (turn.speedup <= 0) continue;
+    ++measured;
+    speedups += turn.speedup;
   }
-  const auto mean = [](double sum, double count) { return count > 0 ? sum / count : 0; };
-  return {.episodes = static_cast<int32_t>(batch.size()),
-          .mean_reward = mean(rewards, rewarded),
-          .pass_rate = mean(correct, rewarded),
-          .mean_speedup = mean(speedups, measured),
-          .mean_staleness = mean(behind, static_cast<double>(batch.size()))};
+  report.mean_reward = MeanOrZero(rewards, rewarded);
+  report.pass_rate = MeanOrZero(correct, rewarded);
+  report.mean_speedup = MeanOrZero(speedups, measured);
 }
 
 }  // namespace warpsmith

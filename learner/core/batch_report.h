@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <span>
+#include <vector>
 
 #include "common/model/trajectory.h"
 #include "schema/learner.h"
@@ -12,5 +13,13 @@ namespace warpsmith {
 // Returns a report with episodes, mean reward, pass rate, mean speed-up and mean staleness.
 // `step` is the number of steps that the weights had before this batch.
 StepReport ReportOfBatch(std::span<const Trajectory> batch, uint64_t step);
+
+void AppendScores(const Trajectory& episode, std::vector<TurnScore>& turns);
+
+// Sets the report's mean reward, pass rate and mean speed-up to those of the batch together with
+// the `dropped` turns. Without its replaced groups, a batch would hide the tasks that the policy
+// always solves or always fails.
+void IncludeDroppedTurns(std::span<const Trajectory> batch, std::vector<TurnScore> dropped,
+                         StepReport& report);
 
 }  // namespace warpsmith

@@ -6,27 +6,11 @@
 
 #include "common/base/check.h"
 #include "common/model/discards.h"
-#include "common/model/episode_reward.h"
 #include "common/model/trajectory.h"
 #include "learner/core/advantages.h"
+#include "learner/core/batch_report.h"
 
 namespace warpsmith {
-namespace {
-
-// Returns the rewards by which dynamic sampling compares episodes.
-std::vector<double> ComparedRewards(const Trajectory& trajectory, std::string_view episode_reward) {
-  const bool by_episode = !episode_reward.empty();
-  std::vector<TurnReward> turns =
-      UnmaskedRewards(RewardsOfTurns(TurnsOf(trajectory.steps), by_episode));
-  for (const double reward : trajectory.left_out_rewards)
-    turns.push_back({.reward = reward, .cheated = trajectory.left_out_cheated});
-  if (by_episode && !turns.empty()) return {EpisodeReward(episode_reward, turns)};
-  std::vector<double> rewards;
-  for (const TurnReward& turn : turns) rewards.push_back(turn.reward);
-  return rewards;
-}
-
-}  // namespace
 
 void TrainedLine::Advance(PolicyVersion next) {
   CHECK(next > current_ && next.step >= current_.step, "a line goes forward");
@@ -53,8 +37,7 @@ bool Batches::Add(uint64_t seq, Trajectory trajectory) {
   ++seen_[trajectory.id.group];
   const EpisodeSummary episode = Summarize(trajectory);
   const bool trainable = IsTrainable(trajectory);
-  std::vector<double> rewards = ComparedRewards(trajectory, algorithm_.episode_reward);
-  pending_.emplace(seq, Pending{std::move(trajectory), episode, trainable, std::move(rewards)});
+  pending_.emplace(seq, Pending{std::move(trajectory), episode, trainable});
   return true;
 }
 
@@ -79,6 +62,7 @@ void Batches::GiveUp(uint64_t seq, Fate fate) {
                                                              : ReplyTokensOf(trajectory.steps)};
   ++(fate == Fate::kStale ? count.stale : count.dropped);
   AddDiscards(std::move(count), discards_);
+  if (fate == Fate::kDropped) AppendScores(trajectory, dropped_turns_);
   pending_.erase(seq);
 }
 
@@ -106,17 +90,21 @@ Batches::Groups Batches::Sieve(const TrainedLine& line) {
     }
     return alone;
   });
-  if (algorithm_.objective == Objective::kRl) ReplaceEqualGroups(groups);
+  if (ReplacesGroups(algorithm_)) ReplaceGroupsWithoutGradient(groups);
   return groups;
 }
 
-void Batches::ReplaceEqualGroups(Groups& groups) {
+void Batches::ReplaceGroupsWithoutGradient(Groups& groups) {
   std::erase_if(groups, [&](const auto& group) {
     const std::vector<uint64_t>& members = group.second;
-    if (replaced_groups_ >= algorithm_.max_replaced_groups || !IsWhole(group.first)) return false;
-    const std::vector<double>& first = pending_.at(members.front()).rewards;
-    const auto differs = [&](uint64_t seq) { return pending_.at(seq).rewards != first; };
-    if (first.empty() || std::ranges::any_of(members, differs)) return false;
+    if (!IsWhole(group.first)) return false;
+    std::optional<bool>& has_gradient = pending_.at(members.front()).group_has_gradient;
+    if (!has_gradient) {
+      std::vector<const Trajectory*> episodes;
+      for (const uint64_t seq : members) episodes.push_back(&pending_.at(seq).trajectory);
+      has_gradient = signals_.Judge(algorithm_, episodes);
+    }
+    if (*has_gradient || replaced_groups_ >= algorithm_.max_replaced_groups) return false;
     ++replaced_groups_;
     replaced_.insert(replaced_.end(), members.begin(), members.end());
     for (const uint64_t seq : members) GiveUp(seq, Fate::kDropped);
@@ -158,6 +146,7 @@ void Batches::Take(const std::vector<std::vector<uint64_t>>& groups, Batch& batc
   replaced_.clear();
   batch.replaced_groups = std::exchange(replaced_groups_, 0);
   batch.discards = std::exchange(discards_, {});
+  batch.dropped_turns = std::exchange(dropped_turns_, {});
   std::vector<uint64_t> numbers;
   for (const auto& group : groups) numbers.insert(numbers.end(), group.begin(), group.end());
   std::sort(numbers.begin(), numbers.end());
@@ -257,6 +246,8 @@ std::optional<Batch> Batches::CutAgain(const std::vector<ConsumedTrajectory>& co
     auto found = pending_.extract(seq);
     if (found && fate == Fate::kTrained)
       batch.trajectories.push_back(std::move(found.mapped().trajectory));
+    if (found && fate == Fate::kDropped)
+      AppendScores(found.mapped().trajectory, batch.dropped_turns);
     if (!found) {
       const uint64_t unreadable = seq;
       unreadable_ -= std::erase_if(

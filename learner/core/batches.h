@@ -15,9 +15,9 @@
 // - Cut serves a coordinator up to release 0.6, which settles no groups, so fast groups overtake
 //   slow ones. A group is whole when all `group` episodes have been seen. As soon as whole groups
 //   hold `batch_episodes` usable trajectories, those that arrived first become the batch.
-// - With dynamic sampling (Yu et al., "DAPO", 2025), a whole group whose episodes all have the same
-//   rewards is dropped, up to `max_replaced_groups` per batch. The caller reports `replaced()` to
-//   the coordinator at once, which then admits new groups in their place.
+// - With dynamic sampling (Yu et al., "DAPO", 2025), a whole group without a gradient
+//   (group_signals.h) is dropped, up to `max_replaced_groups` per batch. The caller reports
+//   `replaced()` to the coordinator at once, which then admits new groups in their place.
 // - Groups need not become whole (an episode may be given up elsewhere), so in Cut, when usable
 //   trajectories in groups of two or more reach 1.5 x batch_episodes (batch_episodes where
 //   staleness is 0, for then no more can come), the oldest groups are taken as they are.
@@ -35,6 +35,7 @@
 
 #include "common/model/run.h"
 #include "learner/core/custom_rewards.h"
+#include "learner/core/group_signals.h"
 #include "learner/core/watermark.h"
 #include "schema/learner.h"
 
@@ -71,7 +72,8 @@ struct Batch {
   std::vector<ConsumedTrajectory> consumed;
   int32_t replaced_groups = 0;
   std::vector<DiscardCount> discards = {};
-  std::vector<CustomScores> scores = {};  // A reward function gives one to each trajectory.
+  std::vector<CustomScores> scores = {};      // A reward function gives one to each trajectory.
+  std::vector<TurnScore> dropped_turns = {};  // of the dropped trajectories in `consumed`
 };
 
 class Batches {
@@ -103,6 +105,7 @@ class Batches {
   size_t pending() const { return pending_.size() + gone_.size(); }
   // Returns the trajectories that dynamic sampling has dropped since the last batch.
   [[nodiscard]] const std::vector<uint64_t>& replaced() const { return replaced_; }
+  [[nodiscard]] const GroupSignals& signals() const { return signals_; }
   // What it keeps of groups; bounded by what is pending and the groups that never became whole.
   size_t remembered_groups() const { return seen_.size(); }
   TrainingWatermark watermark() const { return watermark_.Save(); }
@@ -115,7 +118,7 @@ class Batches {
   void Consume(uint64_t seq, Fate fate, Batch& batch);
   // Gives up what can never be trained, and returns the rest by group.
   Groups Sieve(const TrainedLine& line);
-  void ReplaceEqualGroups(Groups& groups);
+  void ReplaceGroupsWithoutGradient(Groups& groups);
   bool IsInTime(const EpisodeSummary& episode, const TrainedLine& line) const;
   bool IsWhole(const GroupId& group) const;
   // Whether the coordinator may be unable to admit anything before it hears what was given up.
@@ -129,7 +132,7 @@ class Batches {
     Trajectory trajectory;
     EpisodeSummary episode;
     bool trainable = false;
-    std::vector<double> rewards;  // of its turns without a masked one, or of the episode
+    std::optional<bool> group_has_gradient = {};  // Only a whole group's first member has it.
   };
   std::map<uint64_t, Pending> pending_;
   std::vector<ConsumedTrajectory> gone_;  // given up: in the consumed of the next batch
@@ -138,6 +141,8 @@ class Batches {
   size_t unreadable_ = 0;
   std::vector<uint64_t> replaced_;  // These are given up too, and no longer count for admission.
   int32_t replaced_groups_ = 0;
+  std::vector<TurnScore> dropped_turns_;
+  GroupSignals signals_;
   std::vector<DiscardCount> discards_;    // These count `gone_`.
   GroupId settled_;                       // No group below it is awaited.
   std::map<GroupId, uint64_t> settling_;  // These calls of Settle await their trajectories.

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "common/base/random.h"
+#include "common/model/episode_reward.h"
 #include "common/model/trajectory.h"
 #include "tests/support/steps.h"
 
@@ -341,7 +342,7 @@ TEST(DynamicSampling, ComparesTheRewardsOfStepsThatWereLeftOut) {
     Trajectory large = Episode(seq / 2);
     large.left_out = Summarize(large);
     large.steps.clear();
-    large.left_out_rewards = rewards[seq];
+    for (const double reward : rewards[seq]) large.left_out_scores.push_back({.reward = reward});
     batches.Add(seq, std::move(large));
   }
   EXPECT_THAT(Numbers(batches.Cut(kStart).value_or(Batch{}), Fate::kDropped), ElementsAre(0, 1));
@@ -395,9 +396,7 @@ TEST(DynamicSampling, KeepsAGroupInWhichOnlyACheatDiffers) {
       const auto kind = seq == 0 ? RejectionKind::kCheat : RejectionKind::kMistake;
       episode.steps.emplace_back(Judged{{.outcome = Rejected{"", kind}}, -1});
       if (left_out)
-        episode = {.left_out = Summarize(episode),
-                   .left_out_rewards = {1, -1},
-                   .left_out_cheated = seq == 0};
+        episode = {.left_out = Summarize(episode), .left_out_scores = ScoresOfEpisode(episode)};
       batches.Add(seq, std::move(episode));
     }
     EXPECT_THAT(batches.Cut(kStart).value_or(Batch{}).trajectories, SizeIs(2)) << left_out;

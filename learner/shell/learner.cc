@@ -5,6 +5,7 @@
 #include "common/model/run.h"
 #include "common/runtime/log.h"
 #include "common/wire/codec.h"
+#include "learner/core/shared_rewards.h"
 #include "learner/shell/cluster_binding.h"
 #include "learner/shell/run_reporter.h"
 
@@ -475,6 +476,8 @@ void Learner::FetchSteps(Run& run) {
   for (const AskSteps& ask : run.fetch->Due(clock_.Now())) Say(ask);
   if (!run.fetch->complete()) return;
   run.fetch.reset();
+  if (!Imitates(run.order.spec.algorithm.objective))
+    ShareRewardsInBatch(run.job->batch.trajectories);
   ScoreBatch(run);
 }
 

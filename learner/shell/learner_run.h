@@ -50,6 +50,7 @@ struct LearnerRun {
   std::optional<WeightsAnnouncement> announcement;  // There is none while steps are repeated.
   TimePoint next_announcement{};
   TimePoint next_taken{};
+  uint64_t sent_signals = 0;  // as GroupSignals::count
   TimePoint next_trained{};
   std::string why_untrained;
   SamplerFacts facts;

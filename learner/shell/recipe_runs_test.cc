@@ -28,6 +28,34 @@ TEST_F(RecipeRuns, ReplacedGroupsAreReleasedBeforeTheStepAndDroppedOnceAcrossARe
   EXPECT_EQ(WeightsOf(step.version), "start\n2.0\n2.1\n3.0\n3.1\n");
 }
 
+TEST_F(RecipeRuns, TheSignalsOfReplacedAndTrainedGroupsAreSent) {
+  spec.algorithm.max_replaced_groups = 1;
+  ASSERT_TRUE(Passes());
+  WorkersFinishGroups(3);
+  ASSERT_TRUE(Passes());
+  ASSERT_EQ(reports.size(), 1U);
+  const TaskId task("starter/gelu");
+  EXPECT_THAT(Heard<TrajectoriesTaken>().back().signals,
+              testing::ElementsAre(GroupSignal{GroupId(0), task, false},
+                                   GroupSignal{GroupId(1), task, false},
+                                   GroupSignal{GroupId(2), task, false}));
+  const size_t messages = Heard<TrajectoriesTaken>().size();
+  ASSERT_TRUE(Passes());
+  EXPECT_EQ(Heard<TrajectoriesTaken>().size(), messages) << "there is nothing new";
+}
+
+TEST_F(RecipeRuns, ALastStepWhoseGroupsWereAllReplacedSaysWhy) {
+  spec.algorithm.max_replaced_groups = 2;
+  ASSERT_TRUE(Passes());
+  WorkersFinishGroups(2);
+  RunCloses();
+  ASSERT_TRUE(Passes());
+  ASSERT_TRUE(trained_version);
+  const StepReport& report = reports.rbegin()->second.report;
+  EXPECT_THAT(report.no_gradient, testing::HasSubstr("rewards are equal"));
+  EXPECT_EQ(report.mean_reward, 1);
+}
+
 TEST_F(RecipeRuns, ARunOnConversationsMakesExactlyItsStepsAcrossARestart) {
   spec.conversations = "/data/chats.jsonl";
   spec.budget_evaluations = 4 * 49 + 1;

@@ -68,6 +68,7 @@ class RunIntake {
   // Returns the trajectories that no longer wait for a step, including those that dynamic
   // sampling has replaced. A batch in training still waits.
   const TrainingWatermark& taken() const { return taken_; }
+  [[nodiscard]] const GroupSignals& signals() const { return batches_.signals(); }
   // Returns the trajectories that the newest checkpoint has passed.
   const TrainingWatermark& consumed() const { return consumed_; }
   // Returns what a coordinator must know of the run.

@@ -22,9 +22,16 @@ void RunReporter::SendDue(LearnerRun& run) const {
   // The announcement goes first, because a peer that receives a checkpoint may need its weights.
   if (run.announcement && now >= run.next_announcement && send(*run.announcement))
     run.next_announcement = now + repeat;
-  if (run.intake && run.intake->taken() != run.intake->consumed() && welcome.counts_taken &&
-      now >= run.next_taken && send(TrajectoriesTaken{id, run.intake->taken()}))
-    run.next_taken = now + repeat;
+  if (run.intake && now >= run.next_taken) {
+    const GroupSignals& signals = run.intake->signals();
+    const bool has_news =
+        run.intake->taken() != run.intake->consumed() || signals.count() != run.sent_signals;
+    if (has_news && welcome.counts_taken &&
+        send(TrajectoriesTaken{id, run.intake->taken(), signals.latest()})) {
+      run.next_taken = now + repeat;
+      run.sent_signals = signals.count();
+    }
+  }
   for (auto& [version, report] : run.reports) {
     if (now < report.next) continue;
     if (!send(report.checkpoint)) break;

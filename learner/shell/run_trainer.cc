@@ -8,6 +8,7 @@
 #include "common/runtime/log.h"
 #include "common/runtime/sha256.h"
 #include "common/wire/meaning.h"
+#include "learner/core/batch_report.h"
 #include "learner/core/unsaved_steps.h"
 
 namespace warpsmith {
@@ -204,6 +205,9 @@ Result<TrainedStep> RunTrainer::Step(std::shared_ptr<const StepJob> job) {
   report.report.step = job->version.step;
   report.report.replaced_groups = job->batch.replaced_groups;
   report.report.discards = job->batch.discards;
+  // The rewards of a reward function are known only for the batch.
+  if (job->batch.replaced_groups > 0 && order_.spec.algorithm.reward_function.empty())
+    IncludeDroppedTurns(job->batch.trajectories, job->batch.dropped_turns, report.report);
   if (report.report.no_gradient.empty())
     report.report.no_gradient = WhyNoGradient(report, order_.spec.algorithm.objective);
   // Nothing can fail once the step is in the journal, and the weights are not announced earlier.
