@@ -63,6 +63,7 @@ def _recipe(size: Size, device: str) -> dict[str, Any]:
             "batch_episodes": size.batch_episodes,
             "learning_rate": 3e-4,
             "critic_learning_rate": 3e-3,
+            "max_replaced_groups": 0,  # The run and its shuffled control make equally many steps.
         },
         "reward": "milestone",
         "budget": {"evaluations": size.batch_episodes},

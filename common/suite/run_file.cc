@@ -342,8 +342,11 @@ RunSpec ReadRun(const YamlNode& root, const SuiteLoader& loader, YamlProblems* p
   if (const Status checked = CheckNoTrivialTasks(spec); !checked)
     problems->Add(suites != nullptr ? *suites : root, checked.error().message);
   spec.algorithm = DefaultAlgorithm(spec);
+  spec.algorithm.max_replaced_groups = -1;  // Its default follows from the other settings.
   if (const auto* algorithm = fields.Find("algorithm"))
     ReadAlgorithm(*algorithm, Learns(spec) && !has_conversations, &spec.algorithm, problems);
+  if (spec.algorithm.max_replaced_groups < 0)
+    spec.algorithm.max_replaced_groups = DefaultMaxReplacedGroups(spec);
   if (const auto* reward = fields.Find("reward")) ReadReward(*reward, &spec, problems);
   if (const auto* order = fields.Find("task_order")) {
     const auto word = ReadWord(*order, "task_order", {"shuffled", "learning_progress"}, problems);

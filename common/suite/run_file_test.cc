@@ -65,6 +65,23 @@ TEST(RunFile, OnlyARunThatUsesThemHasTheFieldsThatEarlierReleasesRefuse) {
   EXPECT_THAT(RunProblem("turns: 4", "episode_reward: sum"), HasSubstr("best"));
 }
 
+TEST(RunFile, ReplacesGroupsByDefaultOnlyIfStoredRewardsDecideALanguageModelsGradient) {
+  const auto replaced = [](const std::string& fields) {
+    return RunOf(
+               "{run: r, suites: [suites/starter.yaml], policy: {kind: trained_llm}, "
+               "budget: {evaluations: 5}, algorithm: {" +
+               fields + "}}")
+        ->algorithm.max_replaced_groups;
+  };
+  EXPECT_EQ(replaced(""), 24);
+  EXPECT_EQ(replaced("group: 4, batch_episodes: 8"), 6);
+  EXPECT_EQ(replaced("group: 2, batch_episodes: 65536"), 65536);
+  EXPECT_EQ(replaced("reward_function: mine, max_replaced_groups: 5"), 5);
+  for (const char* fields : {"max_replaced_groups: 0", "learning_rate: 0", "objective: ppo",
+                             "reward_function: mine", "advantage: shuffled"})
+    EXPECT_EQ(replaced(fields), 0) << fields;
+}
+
 TEST(RunFile, ReadsTheDesignsExample) {
   const auto run = RunOf(kRun);
   ASSERT_TRUE(run) << run.error().message;

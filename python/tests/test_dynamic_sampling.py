@@ -39,8 +39,15 @@ def test_batches_are_filled_with_groups_of_unequal_rewards(folder):
         groups.setdefault(point["group"], set()).add(point["reward"])
     equal = sum(len(rewards) == 1 for rewards in groups.values())
     assert 0 < equal < len(groups) == 60
-    assert sum(step["replaced_groups"] for step in history["steps"]) == equal
-    assert {(step["episodes"], step["mean_reward"]) for step in history["steps"][:-1]} == {(4, 0.5)}
+    steps = history["steps"]
+    # Two timings of one kernel can also have unequal rewards.
+    replaced = sum(step["replaced_groups"] for step in steps)
+    assert equal <= replaced < len(groups)
+    assert {step["episodes"] for step in steps[:-1]} == {4}
+    reported = sum(
+        step["mean_reward"] * (step["episodes"] + 2 * step["replaced_groups"]) for step in steps
+    )
+    assert reported == pytest.approx(sum(point["reward"] for point in history["evaluations"]))
     status = history["status"]
     assert status["trajectories_consumed"] == status["trajectories_accepted"] == 120
-    assert status["trajectories_trained"] == 120 - 2 * equal
+    assert status["trajectories_trained"] == 120 - 2 * replaced

@@ -17,5 +17,5 @@ stages:
     budget: {evaluations: 132}
   # The interval exceeds the stage's 8 steps, so only its first and its final weights are validated.
   - stage: rl
-    algorithm: {group: 8, batch_episodes: 16, minibatches: 4, staleness: 0, learning_rate: 1e-4}
+    algorithm: {group: 8, batch_episodes: 16, minibatches: 4, staleness: 0, learning_rate: 1e-4, max_replaced_groups: 0}
     validation: {suites: [../pretrained/held_out.yaml], every_steps: 100, samples: 8}

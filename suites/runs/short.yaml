@@ -15,6 +15,7 @@ algorithm:
   lr_decay: linear
   lr_decay_steps: 12
   min_lr_ratio: 0.2
+  max_replaced_groups: 0  # The decay needs a fixed number of steps.
 reward: hybrid
 budget: {evaluations: 192}
 device: auto

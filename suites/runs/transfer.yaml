@@ -28,6 +28,7 @@ algorithm:
   lr_decay: linear
   lr_decay_steps: 80
   min_lr_ratio: 0.2
+  max_replaced_groups: 0  # The decay needs a fixed number of steps.
   checkpoint_steps: 10
 reward: hybrid
 budget: {evaluations: 1280}

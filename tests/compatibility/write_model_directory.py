@@ -114,7 +114,7 @@ def submit_training(
     policy = {"kind": "trained_llm", "model": model, "tuning": tuning}
     policy |= {"max_tokens": MAX_TOKENS, "context_tokens": 1024}
     algorithm = {"objective": objective, "turns": TURNS, "group": 4, "learning_rate": 1e-3}
-    algorithm |= {"batch_episodes": BATCH_EPISODES}
+    algorithm |= {"batch_episodes": BATCH_EPISODES, "max_replaced_groups": 0}
     fields |= {"suites": ["relu.yaml"], "policy": policy, "algorithm": algorithm}
     return submit(system, tuning, budget, **fields)
 

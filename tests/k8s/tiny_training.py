@@ -19,7 +19,7 @@ def write_run(folder: Path, evaluations: int = EVALUATIONS) -> None:
     (folder / SUITE).write_text(yaml.safe_dump(suite, sort_keys=False))
     spec = yaml.safe_load((ROOT / "suites/runs/tiny.yaml").read_text())
     spec.update(suites=[SUITE], budget={"evaluations": evaluations}, device="host")
-    spec["algorithm"].update(turns=TURNS, group=4, batch_episodes=4)
+    spec["algorithm"].update(turns=TURNS, group=4, batch_episodes=4, max_replaced_groups=0)
     (folder / RUN).write_text(yaml.safe_dump(spec))
 
 

@@ -57,6 +57,7 @@ class Cluster:
                 "group": 8,
                 "batch_episodes": 8,
                 "staleness": 0,
+                "max_replaced_groups": 0,
                 "learning_rate": 1e-4,
             },
             "budget": {"evaluations": 8 * steps},

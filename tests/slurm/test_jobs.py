@@ -288,7 +288,7 @@ def test_language_model_trains_on_two_nodes_and_survives_preemption(slurm: Priva
     (slurm.home / "two.yaml").write_text(yaml.safe_dump(suite, sort_keys=False))
     spec = yaml.safe_load((ROOT / "suites/runs/tiny.yaml").read_text())
     spec.update(suites=["two.yaml"], budget={"evaluations": 96}, device="host")
-    spec["algorithm"].update(group=4, batch_episodes=4)
+    spec["algorithm"].update(group=4, batch_episodes=4, max_replaced_groups=0)
     (slurm.home / "run.yaml").write_text(yaml.safe_dump(spec))
 
     service = slurm.sbatch(f"{SCRIPT} --device host")

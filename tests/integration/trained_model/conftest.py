@@ -67,7 +67,9 @@ class LocalCluster:
         spec = yaml.safe_load((ROOT / "suites/runs/tiny.yaml").read_text())
         spec.update(suites=["two.yaml"], budget={"evaluations": evaluations}, device="host")
         spec["policy"].update(policy)
-        spec["algorithm"].update({"group": 4, "batch_episodes": 4, **algorithm})
+        # Most tests count on a step for each group. A setting of None takes its default.
+        settings = {"group": 4, "batch_episodes": 4, "max_replaced_groups": 0, **algorithm}
+        spec["algorithm"].update({name: one for name, one in settings.items() if one is not None})
         (self.folder / "run.yaml").write_text(yaml.safe_dump(spec))
         return "run.yaml"
 
@@ -159,7 +161,7 @@ def mini_policy(cluster):
 @pytest.fixture(scope="session")
 def rl_run(cluster):
     """Returns the number and the history of a complete RL run of the tiny model."""
-    run = cluster.submit(48, kl=0.01)
+    run = cluster.submit(48, kl=0.01, max_replaced_groups=None)
     return run, cluster.finish(run)
 
 

@@ -32,6 +32,7 @@ RUN = {
         "lr_warmup_steps": 2,
         "lr_decay": "linear",
         "lr_decay_steps": 6,
+        "max_replaced_groups": 0,
     },
 }
 RL = {

@@ -11,6 +11,7 @@ def test_rl_changes_the_weights_that_are_served_and_exported(cluster, rl_run):
     assert max(point["step"] for point in history["evaluations"]) > 0
     trained = [step for step in history["steps"] if step["turns"] > 0]
     assert len(trained) >= 2
+    assert history["spec"]["algorithm"]["max_replaced_groups"] == 3
     assert all(step["gradient_norm"] > 0 and step["mean_reply_tokens"] > 0 for step in trained)
     assert trained[0]["sampler_gap"] < 1e-4
     assert trained[-1]["reference_kl"] > 0

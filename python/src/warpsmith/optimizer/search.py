@@ -387,6 +387,7 @@ class Search:
                 "turns": 1,
                 "group": group,
                 "batch_episodes": group,
+                "max_replaced_groups": 0,  # A batch of one group gains nothing from it.
             }
             algorithm |= {"staleness": 0, "learning_rate": _DISCOVERY_RATE}
         if options.agent:
