@@ -89,11 +89,18 @@ if(WARPSMITH_TORCH)
                    --bin $<TARGET_FILE_DIR:episode_sizes>)
   set_tests_properties(benchmark.long_episodes PROPERTIES TIMEOUT 300 LABELS "benchmark,full")
 endif()
-warpsmith_program(fleet_simulation
-  SRCS scaling/fleet_simulation.cc
-  DEPS benchmark_long_episode coordinator_core worker_jobs wire fmt::fmt nlohmann_json::nlohmann_json)
-add_test(NAME benchmark.scaling COMMAND fleet_simulation --workers 20 --batch 80 --warm-up-s 1 --seconds 2)
-set_tests_properties(benchmark.scaling PROPERTIES LABELS "benchmark,full")
+
+add_test(NAME benchmark.throughput_models
+         COMMAND ${WARPSMITH_VENV}/bin/python3 -B -m pytest -q -p no:cacheprovider
+                 ${CMAKE_CURRENT_SOURCE_DIR}/throughput)
+set_tests_properties(benchmark.throughput_models PROPERTIES LABELS benchmark)
+if(WARPSMITH_TORCH)
+  add_test(NAME benchmark.throughput
+           COMMAND ${WARPSMITH_VENV}/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/throughput/run small
+                   --only warpsmith --bin $<TARGET_FILE_DIR:warpsmith>)
+  set_tests_properties(benchmark.throughput PROPERTIES
+    LABELS "benchmark,integration" TIMEOUT 600 ENVIRONMENT "WARPSMITH_VENV=${WARPSMITH_VENV}")
+endif()
 
 warpsmith_program(weights_transfer
   SRCS weights/weights_transfer.cc DEPS learner_shell weights_puller net wire runtime fmt::fmt warpsmith::allocator)
@@ -118,7 +125,7 @@ set_tests_properties(benchmark.learning_statistics PROPERTIES
   ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src:${PROJECT_SOURCE_DIR}/engine:${PROJECT_SOURCE_DIR}/tests/support;PYTHONDONTWRITEBYTECODE=1")
 if(WARPSMITH_TORCH)
   # The manual runs these scripts directly, so each must find the project's Python environment itself.
-  foreach(name agents baselines decode http learning models optimize outside scaling search solutions synthesize tasks training)
+  foreach(name agents baselines decode http learning models optimize outside scaling search solutions synthesize tasks throughput training)
     add_test(NAME benchmark.starts.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name}/run --help)
     set_tests_properties(benchmark.starts.${name} PROPERTIES
       LABELS "benchmark,full" ENVIRONMENT "WARPSMITH_VENV=${WARPSMITH_VENV};PYTHONDONTWRITEBYTECODE=1")

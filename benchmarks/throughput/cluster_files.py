@@ -1,0 +1,105 @@
+"""The files from which `warpsmith up` and `warpsmith run` start a scenario."""
+
+import json
+import shlex
+import sys
+from collections.abc import Iterable, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from scenarios import Scenario
+from vllm_routes import BASE_MODEL
+
+STATE = "state"
+
+
+def _toml(settings: Mapping[str, Any]) -> str:
+    """JSON's strings, numbers, booleans and lists are also valid in TOML."""
+    return "".join(f"{name} = {json.dumps(value)}\n" for name, value in settings.items())
+
+
+def _suite(name: str, numbers: Iterable[int]) -> str:
+    tensor = {"dtype": "float32", "shape": ["n"]}
+    tasks = [
+        {
+            "id": f"task_{number}",
+            "inputs": {"x": tensor | {"init": "normal"}},
+            "outputs": {"y": tensor | {"rtol": 0.0001}},
+            "reference": f"def reference(x: Tensor) -> Tensor:\n    return x * {number + 2}\n",
+            "cases": {"train": [{"n": 16384}], "edge": [{"n": 1001}]},
+        }
+        for number in numbers
+    ]
+    return json.dumps({"suite": name, "tasks": tasks})
+
+
+def _run_file(scenario: Scenario, seed: int) -> str:
+    """The run file describes the job, and has no setting that concerns scheduling."""
+    job = scenario.job
+    run: dict[str, Any] = {
+        "run": "throughput",
+        "suites": ["train.yaml"],
+        "device": "simulated",
+        "seed": seed,
+        "policy": {
+            "kind": "trained_llm",
+            "model": "model",
+            "tuning": job.tuning,
+            "max_tokens": job.max_tokens,
+            "context_tokens": scenario.context_tokens,
+        },
+        "algorithm": {"turns": job.turns, "group": job.group, "batch_episodes": job.batch},
+        "budget": {"evaluations": 10**8},
+    }
+    if job.tool_calls:
+        run["policy"] |= {"tools": ["measure"], "tool_calls": job.tool_calls}
+    if job.validation_steps:
+        run["validation"] = {"suites": ["held_out.yaml"], "every_steps": job.validation_steps}
+    for path, value in scenario.settings.get("run", {}).items():
+        *parents, name = path.split(".")
+        table = run
+        for parent in parents:
+            table = table.setdefault(parent, {})
+        table[name] = value
+    return json.dumps(run, indent=2)
+
+
+def _python_wrapper(engine_socket: Path) -> str:
+    """In place of the training engine, it links the engine's socket to the stand-in's."""
+    return f"""#!/bin/sh
+if [ "$2" = warpsmith_engine.train ]; then
+  ln -s {shlex.quote(str(engine_socket))} "$4" && exec sleep infinity
+fi
+exec {shlex.quote(sys.executable)} "$@"
+"""
+
+
+def write_files(
+    folder: Path, scenario: Scenario, seed: int, ports: Sequence[int], engine_socket: Path
+) -> None:
+    settings, tasks = scenario.settings, scenario.job.tasks
+    model = {
+        "base": f"./{BASE_MODEL}",
+        "prompts": "prompts",
+        "dialect": "vllm",
+        "url": [f"http://127.0.0.1:{port}/v1" for port in ports],
+    }
+    worker = {"simulated_devices": scenario.hardware.evaluators}
+    files = {
+        "run.yaml": _run_file(scenario, seed),
+        "train.yaml": _suite("train", range(tasks)),
+        "held_out.yaml": _suite("held_out", range(tasks + 1, 2 * tasks, 2)),
+        "models.toml": "[model]\n" + _toml(model | settings.get("model", {})),
+        # Short prompts save CPU time. The servers take their lengths from the workload.
+        "prompts/system.jinja": "Write a kernel.",
+        "prompts/user.jinja": "{{ task.id }} {{ last.candidate if last }}",
+        f"{STATE}/worker.toml": _toml(worker | settings.get("worker", {})),
+        f"{STATE}/coordinator.toml": _toml(settings.get("coordinator", {})),
+        f"{STATE}/learner.toml": _toml(settings.get("learner", {})),
+        "python": _python_wrapper(engine_socket),
+    }
+    for name, text in files.items():
+        (folder / name).parent.mkdir(exist_ok=True)
+        (folder / name).write_text(text, encoding="utf-8")
+    (folder / "python").chmod(0o755)
+    (folder / BASE_MODEL).mkdir()

@@ -1,0 +1,167 @@
+"""Runs the real programs against the stand-ins for the model servers and the training engine."""
+
+import asyncio
+import contextlib
+import json
+import os
+import random
+import resource
+import socket
+import subprocess
+import tempfile
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import uvicorn
+from cluster_files import STATE, write_files
+from engine_routes import EngineRoutes
+from pacing import Pacer, ProcessTree
+from results import MeasurementError, Result, summarize
+from scenarios import Scenario
+from starlette.routing import Router
+from starlette.types import Receive, Scope, Send
+from vllm_routes import VllmRoutes
+
+from cluster_up import RunningCluster, cluster_up
+from devices import Devices
+
+_BACKLOG = 4096
+
+
+@dataclass(frozen=True)
+class Measurement:
+    result: Result
+    status: dict[str, Any]  # This is the output of `warpsmith status RUN --json` at the end.
+
+
+class _StandIns:
+    """One ASGI application that serves each stand-in on a socket of its own."""
+
+    def __init__(self, devices: Devices, pacer: Pacer, seed: int, engine_socket: Path) -> None:
+        self._pacer = pacer
+        self._engine = EngineRoutes(devices, pacer).router
+        self._servers: dict[int, Router] = {}
+        self.sockets = [socket.socket(socket.AF_UNIX)]
+        self.sockets[0].bind(str(engine_socket))
+        choices = random.Random(seed)
+        for server in devices.servers:
+            # asyncio turns off Nagle's algorithm only for a socket that names its protocol.
+            listener = socket.socket(socket.AF_INET, socket.SOCK_STREAM, socket.IPPROTO_TCP)
+            listener.bind(("127.0.0.1", 0))
+            self.sockets.append(listener)
+            routes = VllmRoutes(devices, server, pacer, choices)
+            self._servers[listener.getsockname()[1]] = routes.router
+        for listener in self.sockets:
+            listener.listen(_BACKLOG)
+
+    @property
+    def ports(self) -> list[int]:
+        return list(self._servers)
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        # The programs repeat their GET requests on timers, which must not hold the clock back.
+        is_activity = scope["method"] != "GET"
+        if is_activity:
+            self._pacer.note_activity()
+        await self._servers.get(scope["server"][1], self._engine)(scope, receive, send)
+        if is_activity:
+            self._pacer.note_activity()
+
+
+class _HttpServer(uvicorn.Server):
+    @contextlib.contextmanager
+    def capture_signals(self) -> Iterator[None]:
+        """Ctrl-C must stop the benchmark, and not only this server."""
+        yield
+
+
+def _command(program: Path, cluster: RunningCluster, *words: str) -> str:
+    done = subprocess.run(
+        [program, *words],
+        cwd=cluster.directory.parent,
+        env={**os.environ, "WARPSMITH_COORDINATOR": cluster.address},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    if done.returncode != 0:
+        raise MeasurementError(f"`warpsmith {words[0]}` failed: {done.stdout}{done.stderr}")
+    return done.stdout
+
+
+async def _run(program: Path, cluster: RunningCluster, pacer: Pacer) -> dict[str, Any]:
+    """Returns the run's final status."""
+
+    async def command(*words: str) -> str:
+        return await asyncio.to_thread(_command, program, cluster, *words)
+
+    await command("run", "--detach", "run.yaml")
+    try:
+        with contextlib.closing(ProcessTree(cluster.process.pid)) as programs:
+            await pacer.run(programs)
+    except MeasurementError as error:
+        raise MeasurementError(f"{error}:\n{await command('status', '1')}") from error
+    report = await command("status") + await command("status", "1")
+    (cluster.directory.parent / "status.txt").write_text(report, encoding="utf-8")
+    status: dict[str, Any] = json.loads(await command("status", "1", "--json"))
+    await command("cancel", "1")  # The worker would otherwise wait for its episodes.
+    return status
+
+
+async def _measure(scenario: Scenario, seed: int, program: Path, folder: Path) -> Measurement:
+    devices = Devices(scenario, seed)
+    pacer = Pacer(devices.clock, scenario.timing)
+    with contextlib.ExitStack() as stack:
+        # The path of a Unix socket must be short, which `folder` need not be.
+        sockets = stack.enter_context(tempfile.TemporaryDirectory(dir="/tmp"))
+        engine_socket = Path(sockets, "engine")
+        stand_ins = _StandIns(devices, pacer, seed, engine_socket)
+        write_files(folder, scenario, seed, stand_ins.ports, engine_socket)
+        config = uvicorn.Config(
+            stand_ins,
+            interface="asgi3",
+            lifespan="off",
+            log_level="error",
+            access_log=False,
+            proxy_headers=False,
+            server_header=False,
+            date_header=False,
+            backlog=_BACKLOG,
+            timeout_keep_alive=3600,
+        )
+        server = _HttpServer(config)
+        serving = asyncio.create_task(server.serve(stand_ins.sockets))
+        up = cluster_up(
+            program,
+            folder,
+            *("--device=simulated", "--listen=tcp://127.0.0.1:0", "--models=models.toml"),
+            directory=STATE,
+            log=folder / "up.log",
+            variables={"WARPSMITH_PYTHON": str(folder / "python")},
+        )
+        try:
+            try:
+                cluster = stack.enter_context(up)
+            except AssertionError as error:
+                raise MeasurementError(error) from error
+            status = await _run(program, cluster, pacer)
+            result = summarize(devices, scenario.timing, status["trajectories_stale"])
+        finally:
+            # The programs stop only when their open calls to the stand-ins have ended.
+            stopping = asyncio.create_task(asyncio.to_thread(stack.close))
+            while not stopping.done() or server.server_state.tasks:
+                devices.clock.advance(60)
+                await asyncio.sleep(0.01)
+            server.should_exit = True
+            await asyncio.gather(stopping, serving)
+    return Measurement(result, status)
+
+
+def measure(scenario: Scenario, seed: int, programs: Path, folder: Path) -> Measurement:
+    """Runs a cluster in `folder`, which must be empty."""
+    # Each open request and each thread of the programs takes a file descriptor.
+    most_files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (min(most_files, 65536), most_files))
+    return asyncio.run(_measure(scenario, seed, programs / "warpsmith", folder))

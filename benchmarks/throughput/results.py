@@ -1,0 +1,101 @@
+"""The figures of one run, from the record of its devices."""
+
+import itertools
+import statistics
+from dataclasses import dataclass
+
+from bound import least_seconds
+from scenarios import Timing
+
+from devices import Devices
+
+
+class MeasurementError(Exception):
+    """A run gave no figures. The message says why."""
+
+
+@dataclass(frozen=True)
+class Result:
+    """Only episodes with a gradient count, and only the steps after the warm-up.
+
+    An episode's age is the number of learner steps between its oldest token and its training.
+    """
+
+    steps: int
+    episodes_per_hour: float
+    bound_per_hour: float  # The bottleneck could process the trained episodes at this rate.
+    bottleneck: str
+    of_bound: float
+    servers_busy: float
+    slots_used: float
+    servers_prefilling: float
+    servers_paused: float
+    evaluators_busy: float
+    trainer_busy: float
+    mean_age: float
+    max_age: int
+    slowest_quarter: float  # The slowest quarter of the tasks has this share of the episodes.
+    # The following figures include the warm-up.
+    untrained_age: int  # This is the age of the oldest episode that no step has taken.
+    discarded: float  # This is a share of the episodes that were trained or discarded.
+    trained_twice: int
+    preemptions: int
+
+
+def summarize(devices: Devices, timing: Timing, discarded_episodes: int) -> Result:
+    hardware, workload, all_steps = devices.hardware, devices.workload, devices.steps
+    warm_up_steps = sum(step.start_s < 3600 * timing.warm_up_hours for step in all_steps)
+    if len(all_steps) < warm_up_steps + 3:
+        raise MeasurementError(
+            f"only {len(all_steps) - warm_up_steps} steps started after the warm-up, and a rate "
+            "needs 3; raise timing.hours"
+        )
+    first, *steps = all_steps[warm_up_steps:]
+    last = steps[-1]
+    seconds = last.start_s - first.start_s
+    episodes = [episode for step in steps for episode in step.episodes]
+    if not episodes:
+        raise MeasurementError("no episode with a gradient was trained after the warm-up")
+    ages = [
+        number - episode.oldest_version
+        for number, step in enumerate(steps, warm_up_steps + 1)
+        for episode in step.episodes
+    ]
+
+    # Steps come in bursts, so the slope of a fitted line is steadier than a total over the window.
+    needed = least_seconds(hardware, episodes)
+    bottleneck = max(needed, key=needed.__getitem__)
+    work = (least_seconds(hardware, step.episodes)[bottleneck] for step in steps)
+    of_bound = statistics.linear_regression(
+        [step.start_s for step in (first, *steps)], list(itertools.accumulate(work, initial=0.0))
+    ).slope
+    bound_per_hour = 3600 * len(episodes) / needed[bottleneck]
+
+    def share_of_servers(name: str) -> float:
+        pairs = zip(first.servers, last.servers, strict=True)
+        return statistics.fmean(getattr(b, name) - getattr(a, name) for a, b in pairs) / seconds
+
+    every_training = [episode for step in all_steps for episode in step.episodes]
+    trained = set(every_training)
+    untrained = (one for one in devices.episodes if one.replies and one not in trained)
+    oldest = (one.oldest_version for one in untrained if workload.has_gradient(one))
+    return Result(
+        steps=len(steps),
+        episodes_per_hour=of_bound * bound_per_hour,
+        bound_per_hour=bound_per_hour,
+        bottleneck=bottleneck,
+        of_bound=of_bound,
+        servers_busy=share_of_servers("busy_s"),
+        slots_used=share_of_servers("slots_s"),
+        servers_prefilling=share_of_servers("prefill_s"),
+        servers_paused=share_of_servers("paused_s"),
+        evaluators_busy=(last.evaluators_s - first.evaluators_s) / seconds / hardware.evaluators,
+        trainer_busy=(last.trainer_s - first.trainer_s) / seconds,
+        mean_age=statistics.fmean(ages),
+        max_age=max(ages),
+        slowest_quarter=statistics.fmean(e.task >= 0.75 * workload.job.tasks for e in episodes),
+        untrained_age=len(all_steps) - min(oldest, default=len(all_steps)),
+        discarded=discarded_episodes / (discarded_episodes + len(trained)),
+        trained_twice=len(every_training) - len(trained),
+        preemptions=sum(server.preemptions for server in devices.servers),
+    )

@@ -1,0 +1,203 @@
+"""The clusters, workloads and targets of the benchmark."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, fields, replace
+from typing import Any
+
+
+@dataclass(frozen=True)
+class Hardware:
+    """One machine with eight H200s that trains a dense model of 8 billion parameters.
+
+    The figures are estimates from the GPU's bandwidth, memory and peak rate, and not measurements.
+    """
+
+    replicas: int = 4
+    slots: int = 64  # This is vLLM's --max-num-seqs.
+    max_loras: int = 32  # This is vLLM's --max-loras.
+    kv_tokens: int = 720_000  # A token takes 144 KiB.
+    full_step_s: float = 0.025  # A decode step takes this long if every slot is in use.
+    empty_step_s: float = 0.010
+    prefill_tokens_per_s: float = 20_000
+    reload_s: float = 10  # A server reads full weights in this time.
+    evaluators: int = 2
+    evaluation_s: float = 1
+    train_s_per_episode: float = 150 / 64
+
+    @property
+    def sequence_step_s(self) -> float:
+        """Returns the time that each running sequence adds to a decode step."""
+        return (self.full_step_s - self.empty_step_s) / self.slots
+
+
+@dataclass(frozen=True)
+class Job:
+    """A run of a reasoning model. The lengths of its replies are log-normal."""
+
+    tuning: str = "lora"
+    tasks: int = 64
+    turns: int = 4
+    group: int = 8
+    batch: int = 64
+    tool_calls: int = 0
+    validation_steps: int = 0  # 0 turns validation off.
+    median_tokens: int = 6_000
+    p99_tokens: int = 32_000
+    max_tokens: int = 32_768
+    task_variance: float = 0.5  # This share of the log lengths' variance lies between the tasks.
+    task_tokens: int = 3_000  # All prompts of a task start with these tokens.
+    feedback_tokens: int = 2_000  # A later turn's prompt adds earlier kernels and their results.
+    tool_result_tokens: int = 200
+    unsolvable: float = 0  # No episode of this share of the tasks has a gradient.
+
+
+@dataclass(frozen=True)
+class Timing:
+    hours: float = 5
+    warm_up_hours: float = 1
+    tick_s: float = 5  # The real programs receive replies at this interval of virtual time.
+    speed: float = 400  # The virtual clock runs at most this many times as fast as the real one.
+
+
+@dataclass(frozen=True)
+class Target:
+    """The range of one field of a `Result`."""
+
+    figure: str
+    least: float = 0
+    most: float = float("inf")
+
+
+_LOSES_NOTHING = (Target("discarded", most=0), Target("trained_twice", most=0))
+_UNBIASED = Target("slowest_quarter", 0.22, 0.28)
+_NODE = (
+    Target("of_bound", 0.9),
+    Target("mean_age", most=7),
+    Target("max_age", most=16),
+    Target("untrained_age", most=16),
+    _UNBIASED,
+    *_LOSES_NOTHING,
+)
+_OTHER_CLUSTER = (Target("of_bound", 0.85), *_LOSES_NOTHING)
+
+
+@dataclass(frozen=True)
+class Scenario:
+    about: str
+    targets: tuple[Target, ...]
+    hardware: Hardware = Hardware()
+    job: Job = Job()
+    timing: Timing = Timing()
+    # These are further settings of the real programs, by the file that receives them.
+    settings: dict[str, dict[str, Any]] = field(default_factory=dict)
+
+    def __post_init__(self) -> None:
+        hardware, job, timing = self.hardware, self.job, self.timing
+        may_be_zero = {"tool_calls", "validation_steps", "unsolvable", "task_variance", "reload_s"}
+        for part in (hardware, job, timing):
+            for name in (one.name for one in fields(part) if one.name != "tuning"):
+                if not getattr(part, name) > 0 and (name not in may_be_zero or getattr(part, name)):
+                    limit = "at least 0" if name in may_be_zero else "positive"
+                    raise ValueError(f"{name} must be {limit}")
+        rules = {
+            "tuning must be lora or full": job.tuning in ("lora", "full"),
+            "batch must be a multiple of group": job.batch % job.group == 0,
+            "p99_tokens must be at least median_tokens": job.p99_tokens >= job.median_tokens,
+            "task_variance must be at most 1": job.task_variance <= 1,
+            "unsolvable must be below 1": job.unsolvable < 1,
+            "a job with tool_calls needs turns=1": not job.tool_calls or job.turns == 1,
+            "full_step_s must be at least empty_step_s": hardware.sequence_step_s >= 0,
+            "kv_tokens must exceed the longest context": hardware.kv_tokens > self.context_tokens,
+            "hours must exceed warm_up_hours": timing.hours > timing.warm_up_hours,
+        }
+        for rule, holds in rules.items():
+            if not holds:
+                raise ValueError(rule)
+
+    @property
+    def context_tokens(self) -> int:
+        """Returns the length of the longest prompt and its reply."""
+        job = self.job
+        calls = job.tool_calls * (job.max_tokens + job.tool_result_tokens)
+        return job.task_tokens + job.feedback_tokens + calls + job.max_tokens
+
+
+_SETTING_FILES = ("run", "model", "worker", "coordinator", "learner")
+
+
+def with_settings(scenario: Scenario, values: Mapping[str, Any]) -> Scenario:
+    """Changes fields such as `hardware.slots`, and settings such as `run.algorithm.staleness`."""
+    parts: dict[str, Any] = {
+        name: getattr(scenario, name) for name in ("hardware", "job", "timing")
+    }
+    settings = {name: dict(scenario.settings.get(name, {})) for name in _SETTING_FILES}
+    for path, value in values.items():
+        section, _, name = path.partition(".")
+        if section in settings and name:
+            settings[section][name] = value
+            continue
+        if section not in parts:
+            sections = ", ".join((*parts, *settings))
+            raise ValueError(f"{path} must be SECTION.NAME, with one of the sections {sections}")
+        types: dict[str, Any] = {one.name: one.type for one in fields(parts[section])}
+        if name not in types:
+            raise ValueError(f"{section} has no field {name!r}; it has: {', '.join(types)}")
+        if type(value) is not types[name] and (type(value), types[name]) != (int, float):
+            raise ValueError(f"{path} must be of the type {types[name].__name__}")
+        parts[section] = replace(parts[section], **{name: value})
+    return replace(scenario, settings=settings, **parts)
+
+
+SCENARIOS = {
+    "node": Scenario("One machine, LoRA", _NODE),
+    "full": Scenario("One machine, full weights", _NODE, job=Job(tuning="full")),
+    "batch-256": Scenario(
+        "One machine, batches of 256",
+        (Target("of_bound", 0.9), Target("mean_age", most=3), _UNBIASED, *_LOSES_NOTHING),
+        job=Job(batch=256),
+    ),
+    "fleet": Scenario(
+        "Eight machines with 32 replicas, batches of 1,024",
+        _OTHER_CLUSTER,
+        Hardware(replicas=32, evaluators=16, train_s_per_episode=150 / 64 / 8),
+        Job(tasks=512, batch=1024),
+        Timing(hours=2.5, warm_up_hours=0.8),
+    ),
+    "slow-trainer": Scenario(
+        "The trainer is the bottleneck", _OTHER_CLUSTER, Hardware(train_s_per_episode=300 / 64)
+    ),
+    "slow-evaluators": Scenario(
+        "The evaluators are the bottleneck", _OTHER_CLUSTER, Hardware(evaluation_s=2.5)
+    ),
+    "agents": Scenario(
+        "Episodes of 30 tool calls on two replicas",
+        _OTHER_CLUSTER,
+        Hardware(replicas=2, evaluators=8),
+        Job(turns=1, tool_calls=30, median_tokens=500, p99_tokens=4_000, max_tokens=8_192),
+        Timing(hours=3, warm_up_hours=0.6, tick_s=2),
+    ),
+    "validation": Scenario(
+        "One machine, LoRA, validation every 10 steps",
+        (Target("servers_busy", 0.85), *_LOSES_NOTHING),
+        job=Job(validation_steps=10),
+    ),
+    "unsolvable": Scenario(
+        "One machine, 40 % of the tasks unsolvable",
+        (Target("over_areal_2", 2), *_LOSES_NOTHING),
+        job=Job(unsolvable=0.4),
+    ),
+    "small": Scenario(
+        "Two small replicas with full weights, as a regression test",
+        (
+            Target("of_bound", 0.75),
+            Target("mean_age", most=8),
+            Target("max_age", most=16),
+            Target("untrained_age", most=16),
+            Target("slowest_quarter", 0.2, 0.3),
+            *_LOSES_NOTHING,
+        ),
+        Hardware(replicas=2, slots=32, kv_tokens=360_000, evaluators=1, train_s_per_episode=6),
+        Job(tuning="full", tasks=16, group=4, batch=16),
+        Timing(hours=2.5, warm_up_hours=0.7, tick_s=10),
+    ),
+}
