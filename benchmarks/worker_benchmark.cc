@@ -39,7 +39,7 @@ void LifeOfAJob(benchmark::State& state) {
   };
   tell(Started{});
   tell(Heard{WelcomeWorker{.epoch = 1, .heartbeat = long_enough, .lease = long_enough}});
-  tell(Heard{TaskGiven{.number = 1}});
+  tell(Heard{TaskGiven{.number = 1, .epoch = 1}});
   while (last < held) grant();
   for (auto _ : state) {
     grant();

@@ -9,9 +9,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: "warpsmith"
     app.kubernetes.io/component: coordinator
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.7.0
+    helm.sh/chart: warpsmith-0.8.0
 spec:
   podSelector: {matchLabels: {"app.kubernetes.io/component":"coordinator","app.kubernetes.io/instance":"warpsmith","app.kubernetes.io/name":"warpsmith"}}
   policyTypes: [Ingress, Egress]
@@ -58,9 +58,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: "warpsmith"
     app.kubernetes.io/component: learner
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.7.0
+    helm.sh/chart: warpsmith-0.8.0
 spec:
   podSelector: {matchLabels: {"app.kubernetes.io/component":"learner","app.kubernetes.io/instance":"warpsmith","app.kubernetes.io/name":"warpsmith"}}
   policyTypes: [Ingress, Egress]
@@ -107,9 +107,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: "warpsmith"
     app.kubernetes.io/component: worker
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.7.0
+    helm.sh/chart: warpsmith-0.8.0
 spec:
   podSelector: {matchLabels: {"app.kubernetes.io/component":"worker","app.kubernetes.io/instance":"warpsmith","app.kubernetes.io/name":"warpsmith"}}
   policyTypes: [Ingress, Egress]
@@ -152,9 +152,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: "warpsmith"
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.7.0
+    helm.sh/chart: warpsmith-0.8.0
 spec:
   podSelector: {matchLabels: {"app.kubernetes.io/component":"gateway","app.kubernetes.io/instance":"warpsmith","app.kubernetes.io/name":"warpsmith"}}
   policyTypes: [Ingress, Egress]
@@ -184,9 +184,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: "warpsmith"
     app.kubernetes.io/component: redis
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.7.0
+    helm.sh/chart: warpsmith-0.8.0
 spec:
   podSelector: {matchLabels: {"app.kubernetes.io/component":"redis","app.kubernetes.io/instance":"warpsmith","app.kubernetes.io/name":"warpsmith"}}
   policyTypes: [Ingress, Egress]
@@ -205,9 +205,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: "warpsmith"
     app.kubernetes.io/component: test
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.7.0
+    helm.sh/chart: warpsmith-0.8.0
 spec:
   podSelector: {matchLabels: {"app.kubernetes.io/component":"test","app.kubernetes.io/instance":"warpsmith","app.kubernetes.io/name":"warpsmith"}}
   policyTypes: [Ingress, Egress]
@@ -236,9 +236,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: "warpsmith"
     app.kubernetes.io/component: keys
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.7.0
+    helm.sh/chart: warpsmith-0.8.0
 spec:
   podSelector: {matchLabels: {"app.kubernetes.io/component":"keys","app.kubernetes.io/instance":"warpsmith","app.kubernetes.io/name":"warpsmith"}}
   policyTypes: [Ingress, Egress]
@@ -265,9 +265,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: "warpsmith"
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.7.0
+    helm.sh/chart: warpsmith-0.8.0
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -287,9 +287,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: "warpsmith"
     app.kubernetes.io/component: worker
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.7.0
+    helm.sh/chart: warpsmith-0.8.0
 spec:
   maxUnavailable: 100%
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -316,9 +316,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: "warpsmith"
     app.kubernetes.io/component: keys
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.7.0
+    helm.sh/chart: warpsmith-0.8.0
 automountServiceAccountToken: false
 ---
 # Source: warpsmith/templates/keys.yaml
@@ -331,9 +331,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: "warpsmith"
     app.kubernetes.io/component: keys
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.7.0
+    helm.sh/chart: warpsmith-0.8.0
 ---
 # Source: warpsmith/templates/keys.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -344,9 +344,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: "warpsmith"
     app.kubernetes.io/component: keys
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.7.0
+    helm.sh/chart: warpsmith-0.8.0
 rules:
   - {apiGroups: [""], resources: [secrets], resourceNames: [warpsmith-keys], verbs: [get, patch]}
   - {apiGroups: [""], resources: [secrets], resourceNames: [warpsmith-keys-saved], verbs: [get]}
@@ -360,9 +360,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: "warpsmith"
     app.kubernetes.io/component: keys
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.7.0
+    helm.sh/chart: warpsmith-0.8.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: warpsmith-keys}
 subjects:
   - {kind: ServiceAccount, name: warpsmith-keys, namespace: "warpsmith"}
@@ -376,9 +376,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: "warpsmith"
     app.kubernetes.io/component: coordinator
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.7.0
+    helm.sh/chart: warpsmith-0.8.0
 spec:
   selector:
     app.kubernetes.io/name: warpsmith
@@ -398,9 +398,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: "warpsmith"
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.7.0
+    helm.sh/chart: warpsmith-0.8.0
 spec:
   type: ClusterIP
   selector:
@@ -419,9 +419,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: "warpsmith"
     app.kubernetes.io/component: learner
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.7.0
+    helm.sh/chart: warpsmith-0.8.0
 spec:
   selector:
     app.kubernetes.io/name: warpsmith
@@ -440,9 +440,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: "warpsmith"
     app.kubernetes.io/component: redis
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.7.0
+    helm.sh/chart: warpsmith-0.8.0
 spec:
   selector:
     app.kubernetes.io/name: warpsmith
@@ -460,9 +460,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: "warpsmith"
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.7.0
+    helm.sh/chart: warpsmith-0.8.0
 spec:
   replicas: 1
   minReadySeconds: 5  # Every node learns of the new pod before an old one stops.
@@ -480,8 +480,8 @@ spec:
         app.kubernetes.io/instance: warpsmith
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: warpsmith
-        app.kubernetes.io/version: 0.7.0
-        helm.sh/chart: warpsmith-0.7.0
+        app.kubernetes.io/version: 0.8.0
+        helm.sh/chart: warpsmith-0.8.0
     spec:
       automountServiceAccountToken: false
       containers:
@@ -502,7 +502,7 @@ spec:
           value: /keys/operator.key
         - name: WARPSMITH_GATEWAY_DRAIN_GRACE_S
           value: "80"
-        image: registry.example.com/team/warpsmith-gateway:0.7.0
+        image: registry.example.com/team/warpsmith-gateway:0.8.0
         imagePullPolicy: IfNotPresent
         lifecycle:
           preStop:
@@ -593,9 +593,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: "warpsmith"
     app.kubernetes.io/component: redis
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.7.0
+    helm.sh/chart: warpsmith-0.8.0
 spec:
   replicas: 1
   selector:
@@ -611,8 +611,8 @@ spec:
         app.kubernetes.io/instance: warpsmith
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: warpsmith
-        app.kubernetes.io/version: 0.7.0
-        helm.sh/chart: warpsmith-0.7.0
+        app.kubernetes.io/version: 0.8.0
+        helm.sh/chart: warpsmith-0.8.0
     spec:
       automountServiceAccountToken: false
       containers:
@@ -644,7 +644,7 @@ spec:
             secretKeyRef:
               key: redis-password
               name: warpsmith-keys
-        image: registry.example.com/team/warpsmith-redis:0.7.0
+        image: registry.example.com/team/warpsmith-redis:0.8.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
           failureThreshold: 20
@@ -713,9 +713,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: "warpsmith"
     app.kubernetes.io/component: worker
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.7.0
+    helm.sh/chart: warpsmith-0.8.0
     pool: "host"
 spec:
   replicas: 1
@@ -734,8 +734,8 @@ spec:
         app.kubernetes.io/instance: warpsmith
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: warpsmith
-        app.kubernetes.io/version: 0.7.0
-        helm.sh/chart: warpsmith-0.7.0
+        app.kubernetes.io/version: 0.8.0
+        helm.sh/chart: warpsmith-0.8.0
         pool: host
     spec:
       automountServiceAccountToken: false
@@ -759,7 +759,7 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: spec.nodeName
-        image: registry.example.com/team/warpsmith-worker:0.7.0
+        image: registry.example.com/team/warpsmith-worker:0.8.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
           failureThreshold: 20
@@ -840,9 +840,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: "warpsmith"
     app.kubernetes.io/component: coordinator
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.7.0
+    helm.sh/chart: warpsmith-0.8.0
 spec:
   serviceName: warpsmith-coordinator
   replicas: 1
@@ -859,8 +859,8 @@ spec:
         app.kubernetes.io/instance: warpsmith
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: warpsmith
-        app.kubernetes.io/version: 0.7.0
-        helm.sh/chart: warpsmith-0.7.0
+        app.kubernetes.io/version: 0.8.0
+        helm.sh/chart: warpsmith-0.8.0
     spec:
       automountServiceAccountToken: false
       containers:
@@ -886,7 +886,7 @@ spec:
             secretKeyRef:
               key: redis-password
               name: warpsmith-keys
-        image: registry.example.com/team/warpsmith-coordinator:0.7.0
+        image: registry.example.com/team/warpsmith-coordinator:0.8.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
           failureThreshold: 20
@@ -986,9 +986,9 @@ metadata:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: "warpsmith"
     app.kubernetes.io/component: learner
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.7.0
+    helm.sh/chart: warpsmith-0.8.0
 spec:
   serviceName: warpsmith-learner
   replicas: 1
@@ -1005,8 +1005,8 @@ spec:
         app.kubernetes.io/instance: warpsmith
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: warpsmith
-        app.kubernetes.io/version: 0.7.0
-        helm.sh/chart: warpsmith-0.7.0
+        app.kubernetes.io/version: 0.8.0
+        helm.sh/chart: warpsmith-0.8.0
     spec:
       automountServiceAccountToken: false
       containers:
@@ -1031,7 +1031,7 @@ spec:
             secretKeyRef:
               key: redis-password
               name: warpsmith-keys
-        image: registry.example.com/team/warpsmith-learner:0.7.0
+        image: registry.example.com/team/warpsmith-learner:0.8.0
         imagePullPolicy: IfNotPresent
         livenessProbe:
           failureThreshold: 20
@@ -1127,14 +1127,14 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   # A Job runs once and is immutable, so each revision and each changed pod needs a new Job.
-  name: warpsmith-keys-1-3f64da
+  name: warpsmith-keys-1-56bd6c
   labels:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: "warpsmith"
     app.kubernetes.io/component: keys
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: warpsmith-0.7.0
+    helm.sh/chart: warpsmith-0.8.0
 spec:
   # A rollback after a failed upgrade applies this manifest to the existing Job, which would remove a generated selector.
   manualSelector: true
@@ -1151,8 +1151,8 @@ spec:
         app.kubernetes.io/instance: warpsmith
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: warpsmith
-        app.kubernetes.io/version: 0.7.0
-        helm.sh/chart: warpsmith-0.7.0
+        app.kubernetes.io/version: 0.8.0
+        helm.sh/chart: warpsmith-0.8.0
         revision: "1"
     spec:
       automountServiceAccountToken: false
@@ -1233,7 +1233,7 @@ spec:
           value: ""
         - name: RULES
           value: ""
-        image: registry.example.com/team/warpsmith-tools:0.7.0
+        image: registry.example.com/team/warpsmith-tools:0.8.0
         imagePullPolicy: IfNotPresent
         name: keys
         resources:

@@ -128,7 +128,7 @@ struct GetBest {
   # The tasks of a run with baselines, best candidates and outcome counts.
   run @0 :UInt64 $Record.type("RunId");
   after @1 :Text $Record.type("TaskId");  # Only tasks whose ids sort after this one are returned.
-  count @2 :UInt32;  # the most rows; 0: all. Earlier releases ignore both and return all rows.
+  count @2 :UInt32;  # the most rows; 0: all.
 }
 
 struct GetHistory {

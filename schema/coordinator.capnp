@@ -17,10 +17,11 @@ struct ClientCall {
   request @1 :ClientRequest;
   author @2 :Text;  # A gateway names the identity for which it sends the request.
   asSubmitter @3 :Bool;  # That identity is no operator, even if the gateway's key is one.
+  protocolVersion @4 :UInt32 $Record.init("kProtocolVersion");
 }
 
 struct TenantCall {
-  # A call that may touch only this tenant's work. An earlier release drops it, as it must.
+  # A call that may touch only this tenant's work.
   tenant @0 :Text;
   call @1 :ClientCall;
 }
@@ -28,6 +29,7 @@ struct TenantCall {
 struct ClientAnswer {
   id @0 :UInt64;
   reply @1 :ClientReply;
+  protocolVersion @2 :UInt32 $Record.init("kProtocolVersion");
 }
 
 struct ToCoordinator $Record.message(1) {

@@ -33,21 +33,21 @@ struct LearnerRunState {
 
 struct RegisterLearner {
   # First message of an incarnation, and again after Unknown.
-  protocolVersion @0 :UInt32 $Record.init("kOldestProtocol");  # the oldest that it speaks
-  newestProtocol @3 :UInt32 $Record.init("kNewestProtocol");  # 0 (release 0.1): that one
+  protocolVersion @0 :UInt32 $Record.init("kProtocolVersion");
+  newestProtocol @3 :UInt32 $Record.retired;
   name @1 :Text;
   runs @2 :List(LearnerRunState);  # from the checkpoints it found
   directory @4 :Text;  # where it looked for them, for people
-  fetchesTaskPacks @5 :Bool;  # It can train a run whose spec names task packs.
-  validates @6 :Bool;  # It can train a run that has validation.
-  transfersFiles @7 :Bool;  # It answers a RelayedRequest.
+  fetchesTaskPacks @5 :Bool $Record.retired;
+  validates @6 :Bool $Record.retired;
+  transfersFiles @7 :Bool $Record.retired;
   awaitsGroups @8 :Bool;  # It understands GroupsSettled.
   cluster @9 :Text;  # Its checkpoints belong to this cluster. It is empty if none is known.
 }
 
 struct AskCluster {
   # A learner with object storage sends this before it reads or changes any checkpoint, and repeats it
-  # until ClusterFacts or Refused arrives. A coordinator of release 0.6 replies with Unknown.
+  # until ClusterFacts or Refused arrives.
   cluster @0 :Text;  # as in RegisterLearner
 }
 
@@ -301,10 +301,10 @@ struct WelcomeLearner {
   incarnation @1 :UInt64;  # durable, new with every registration of a new process
   heartbeat @2 :Int64 $Record.type("Duration");
   redis @3 :Text;  # "unix:/path" or "tcp:host:port"
-  protocol @4 :UInt32 = 1;  # what both speak from now on
+  protocol @4 :UInt32 = 1 $Record.retired;
   countsTaken @5 :Bool;  # The coordinator understands TrajectoriesTaken.
   settlesGroups @6 :Bool;  # The coordinator sends GroupsSettled.
-  cluster @7 :Text;  # This and the next are as in ClusterFacts. Release 0.6 sends neither.
+  cluster @7 :Text;  # This and the next are as in ClusterFacts.
   restoredBelow @8 :UInt64;
 }
 
@@ -407,20 +407,20 @@ struct ChunkRequest {
   version @1 :PolicyVersion;
   offset @2 :UInt64;
   bytes @3 :UInt32;
-  xxh128 @4 :Bool;
-  # The chunk is to have this checksum in place of its SHA-256, and its bytes are to come as the
-  # message's attachment, a second frame.
+  xxh128 @4 :Bool $Record.retired;
   relay @5 :RelayReport $Record.optional;
-  # If it is set, the request asks for a RelayPlan and no bytes. Release 0.3 sends an empty chunk.
+  # If it is set, the request asks for a RelayPlan and no bytes.
 }
 
 struct Chunk {
+  # Its bytes are the message's attachment, a second frame.
   run @0 :UInt64 $Record.type("RunId");
   version @1 :PolicyVersion;
   offset @2 :UInt64;
-  bytes @3 :Data;  # empty where they are attached
-  sha256 @4 :Text;  # of the bytes, hex: this or the next, as was asked for
-  xxh128 @5 :Text;
+  bytes @3 :Data $Record.retired;
+  sha256 @4 :Text $Record.retired;
+  xxh128 @5 :Text;  # of the bytes, hex
+  protocolVersion @6 :UInt32 $Record.init("kProtocolVersion");  # of its sender
 }
 
 struct ChunkGone {

@@ -196,7 +196,7 @@ struct EpisodeJob {
   seed @4 :UInt64;  # of the group's sampling, not of any content
   minVersion @5 :PolicyVersion;  # a worker with older weights must not start it
   done @6 :EpisodeSummary;  # durable already: the episode goes on after these steps (AskSteps)
-  compileBaseline @7 :Bool;  # `baselines` has `compile`. Release 0.3 knows only this field.
+  compileBaseline @7 :Bool $Record.retired;
   demonstration @8 :List(Text);  # the kernels that the policy plays instead of sampling, one per turn
   baselines @9 :List(Text);  # Its screenings also time these compiled baselines.
   rewardFormula @10 :Text $Record.critical("reward");  # as in RunSpec
@@ -204,8 +204,7 @@ struct EpisodeJob {
   # While a model server loads minVersion, it may sample with weights that are so many steps older.
 }
 
-struct RolloutJob {
-  # Release 0.1's unit of work: a group's episodes, by one worker.
+struct RolloutJob $Record.retired {
   run @0 :UInt64 $Record.type("RunId");
   group @1 :UInt64 $Record.type("GroupId");
   task @2 :Task;
@@ -243,7 +242,7 @@ struct EvaluationJob {
 
 struct JobBody $Record.message(18) {
   union {
-    rolloutJob @0 :RolloutJob;
+    rolloutJob @0 :RolloutJob $Record.retired;
     evaluationJob @1 :EvaluationJob;
     episodeJob @2 :EpisodeJob;
   }

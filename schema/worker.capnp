@@ -21,11 +21,9 @@ using import "run.capnp".Fence;
 using import "run.capnp".JobBody;
 $Cxx.namespace("warpsmith::wire");
 
-const newestProtocol :UInt32 = 2;
-# Raised with each release that says something new. Peers speak the newest that both know.
-
-const oldestProtocol :UInt32 = 1;
-# The release before this one: releases that are one apart work together.
+const protocolVersion :UInt32 = 3;
+# All processes of a cluster must have the same one. Raise it with each release that changes a
+# message, and name that release in common/model/protocol.cc.
 
 struct HeldLease {
   job @0 :UInt64 $Record.type("JobId");
@@ -35,19 +33,19 @@ struct HeldLease {
 
 struct RegisterWorker {
   # First message of an incarnation, and again whenever the coordinator answers Unknown.
-  protocolVersion @0 :UInt32 $Record.init("kOldestProtocol");  # the oldest that it speaks
-  newestProtocol @6 :UInt32 $Record.init("kNewestProtocol");  # 0 (release 0.1): that one
+  protocolVersion @0 :UInt32 $Record.init("kProtocolVersion");
+  newestProtocol @6 :UInt32 $Record.retired;
   name @1 :Text;  # host name and pid, for people
   devices @2 :List(DeviceFacts);  # the worker's lanes
   policies @3 :List(Text);  # kinds that it can run: "random", "grammar"
-  capacity @4 :UInt32 $Record.init("1");  # groups of episodes at once, for release 0.1
+  capacity @4 :UInt32 $Record.retired;
   held @5 :List(HeldLease);  # still being worked on
-  credits @7 :UInt32;  # jobs that it wants to hold at once; 0 (release 0.1): capacity
+  credits @7 :UInt32 $Record.init("1");  # jobs that it wants to hold at once
   place @8 :Text;
   # Its host and folder, "gpu-7/worker-0": the same in each of its lives, so that a cordon holds on.
-  # Empty (release 0.1): its name.
+  # If it is empty, the name takes its place.
   lacks @9 :List(MissingPart);
-  node @10 :Text;  # It names the machine. An earlier release sends none, and `place` has its host.
+  node @10 :Text;  # It names the machine. If it is empty, the host in `place` does.
   samplingCredits @11 :UInt32;
   # The worker holds so many episodes of trained language models beside its `credits`, as far as
   # their servers have room. It is 0 if the operator has set the worker's capacity.
@@ -97,8 +95,7 @@ struct AskArchive {
   job @0 :UInt64 $Record.type("JobId");
 }
 
-struct TrajectoryResult {
-  # Release 0.1: one episode ended. Repeated until acknowledged.
+struct TrajectoryResult $Record.retired {
   job @0 :UInt64 $Record.type("JobId");
   fence @1 :Fence;
   trajectory @2 :Trajectory;
@@ -163,7 +160,7 @@ struct WorkerMessage {
     registerWorker @0 :RegisterWorker;
     heartbeat @1 :Heartbeat;
     progress @2 :Progress;
-    trajectoryResult @3 :TrajectoryResult;
+    trajectoryResult @3 :TrajectoryResult $Record.retired;
     evaluationResult @4 :EvaluationResult;
     jobFailed @5 :JobFailed;
     weightsInUse @6 :WeightsInUse;
@@ -182,13 +179,14 @@ struct WelcomeWorker {
   heartbeat @1 :Int64 $Record.type("Duration");  # send one at least this often
   lease @2 :Int64 $Record.type("Duration");  # a job without progress for so long is taken away
   adopted @3 :List(HeldLease);  # held leases that go on, with their new fences
-  protocol @4 :UInt32 = 1;  # what both speak from now on
-  cluster @5 :Text;  # the random name of the coordinator's store; release 0.6 sends none
+  protocol @4 :UInt32 = 1 $Record.retired;
+  cluster @5 :Text;  # the random name of the coordinator's store
 }
 
 struct Refused {
   # The peer cannot be served (protocol version, name): stop and say why.
   why @0 :Text;
+  protocolVersion @1 :UInt32 $Record.init("kProtocolVersion");  # of the coordinator
 }
 
 struct Unknown {
@@ -204,13 +202,13 @@ struct AssignJob {
   body @5 :JobBody;
   task @6 :UInt64;
   # The body's task, by its number in this coordinator's life: AskTask for it where it is not known
-  # yet. 0 (release 0.1): the body holds the task.
+  # yet.
 }
 
 struct TaskGiven {
   number @0 :UInt64;
   task @1 :Task;
-  epoch @2 :UInt64;  # of the coordinator whose number it is; 0: not said
+  epoch @2 :UInt64;  # of the coordinator whose number it is
 }
 
 struct ArchiveGiven {
@@ -225,15 +223,14 @@ struct AckSteps {
   ended @2 :Bool;  # the end too
 }
 
-struct AckTrajectory {
-  # Release 0.1: the result is durable (or was known already): forget it.
+struct AckTrajectory $Record.retired {
   id @0 :TrajectoryId;
 }
 
 struct AckEvaluation {
   job @0 :UInt64 $Record.type("JobId");
   index @1 :UInt32;
-  following @2 :UInt16;  # so many after it are acknowledged too; 0 to release 0.1
+  following @2 :UInt16;  # so many after it are acknowledged too
 }
 
 struct CancelJob {
@@ -271,7 +268,7 @@ struct WeightsAnnouncement {
   chunksSha256 @6 :Text $Record.retired;
   checksumsSha256 @7 :Text;
   # Of the `xxh128` of its chunks, one after the other: who has checked each chunk need not read the
-  # whole again. Empty (release 0.1): chunks have a SHA-256 only.
+  # whole again.
   files @8 :List(WeightsFile);
   # Of weights in shards, by name; sizes, chunks and digests are of all of them, end to end. Empty:
   # the weights are one file.
@@ -295,7 +292,7 @@ struct CoordinatorToWorker {
     refused @1 :Refused;
     unknown @2 :Unknown;
     assignJob @3 :AssignJob;
-    ackTrajectory @4 :AckTrajectory;
+    ackTrajectory @4 :AckTrajectory $Record.retired;
     ackEvaluation @5 :AckEvaluation;
     cancelJob @6 :CancelJob;
     weightsAnnouncement @7 :WeightsAnnouncement;

@@ -7,6 +7,7 @@
 
 #include "common/base/random.h"
 #include "common/client/up_marker.h"
+#include "common/model/protocol.h"
 #include "common/net/zmq_transport.h"
 #include "common/runtime/files.h"
 #include "common/runtime/keyring.h"
@@ -127,6 +128,7 @@ Result<ClientReply> Client::Call(const ClientRequest& request, Duration timeout)
     if (!message) return Wrap(message.error(), "answer of " + address_);
     auto* answer = std::get_if<ClientAnswer>(&*message);
     if (!answer || answer->id != id) continue;  // of an earlier call, repeated
+    RETURN_IF_ERROR(CheckProtocol("client", "coordinator", answer->protocol_version));
     if (const auto* failed = std::get_if<RequestFailed>(&answer->reply))
       return tl::unexpected(ErrorOf(*failed));
     return std::move(answer->reply);

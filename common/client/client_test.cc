@@ -131,7 +131,17 @@ TEST(Client, ACoordinatorOfAnotherReleaseIsSaidAtOnce) {
   const auto accepted = client.Ask<RunAccepted>(SubmitRun{}, std::chrono::hours(1));
   ASSERT_FALSE(accepted);
   EXPECT_THAT(accepted.error().message, HasSubstr("format version 99"));
-  EXPECT_THAT(accepted.error().message, HasSubstr("one apart at most"));
+  EXPECT_THAT(accepted.error().message, HasSubstr("need the same release"));
+}
+
+TEST(Client, RefusesTheAnswerOfAnotherProtocol) {
+  Rig rig([](const ClientCall& call) {
+    return std::vector{ClientAnswer{call.id, RunStatus{}, 0}};
+  });
+  const auto status = rig.client->Ask<RunStatus>(GetRun{RunId(9)});
+  ASSERT_FALSE(status);
+  EXPECT_THAT(status.error().message, HasSubstr("the client uses protocol 3"));
+  EXPECT_THAT(status.error().message, HasSubstr("the coordinator uses protocol 2 or lower"));
 }
 
 TEST(Client, SilenceNamesTheAddress) {
@@ -178,20 +188,18 @@ TEST(Paging, JoinsThePagesOfBestKernels) {
   EXPECT_FALSE(table.more);
 }
 
-TEST(Paging, JoinsThePagesOfAHistoryAndStopsAtACoordinatorWithoutPages) {
-  for (const bool pages : {true, false}) {
-    size_t page_size = 0;
-    const auto answer = [&](const ClientCall& call) -> std::vector<ClientAnswer> {
-      const auto& ask = std::get<GetHistory>(call.request);
-      page_size = ask.count;
-      History history{.first = pages ? ask.first : 0};
-      history.evaluations.resize(history.first == 0 ? ask.count : 7);
-      return {{call.id, std::move(history)}};
-    };
-    Client client(std::make_unique<Network>(answer), "here");
-    const size_t fetched = FetchHistory(client, RunId(1), seconds(60))->evaluations.size();
-    EXPECT_EQ(fetched, page_size + (pages ? 7 : 0));
-  }
+TEST(Paging, JoinsThePagesOfAHistory) {
+  size_t page_size = 0;
+  const auto answer = [&](const ClientCall& call) -> std::vector<ClientAnswer> {
+    const auto& ask = std::get<GetHistory>(call.request);
+    page_size = ask.count;
+    History history{.first = ask.first};
+    history.evaluations.resize(history.first == 0 ? ask.count : 7);
+    return {{call.id, std::move(history)}};
+  };
+  Client client(std::make_unique<Network>(answer), "here");
+  const size_t fetched = FetchHistory(client, RunId(1), seconds(60))->evaluations.size();
+  EXPECT_EQ(fetched, page_size + 7);
 }
 
 }  // namespace

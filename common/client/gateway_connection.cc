@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "common/client/token_source.h"
+#include "common/model/protocol.h"
 #include "common/net/zmq_transport.h"
 #include "common/wire/codec.h"
 #include "common/wire/gateway_route.h"
@@ -47,10 +48,7 @@ Error ErrorOfStatus(long status, const std::string& body) {
             "it rejects the token: set WARPSMITH_TOKEN to one of its own, or WARPSMITH_TOKEN_FILE "
             "or WARPSMITH_TOKEN_COMMAND for one that expires"};
   if (status == 404 || status == 405 || (status >= 300 && status < 400))
-    return {ErrorCode::kInvalidInput,
-            fmt::format("it answers HTTP {}: check the address, and that it is a gateway of "
-                        "release 0.6 or later",
-                        status)};
+    return {ErrorCode::kInvalidInput, fmt::format("it answers HTTP {}: check the address", status)};
   return {status == 429 || status >= 500 ? ErrorCode::kUnavailable : ErrorCode::kInvalidInput,
           detail};
 }
@@ -103,6 +101,7 @@ struct GatewayConnection::Session {
     auto* answer = message ? std::get_if<ClientAnswer>(&*message) : nullptr;
     if (answer == nullptr)
       return Fail(ErrorCode::kCorrupt, "its response is no coordinator's: check the address");
+    RETURN_IF_ERROR(CheckProtocol("client", "gateway", answer->protocol_version));
     return std::move(answer->reply);
   }
 };

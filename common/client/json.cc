@@ -1,6 +1,5 @@
 #include "common/client/json.h"
 
-#include "common/client/json_format.h"
 #include "common/model/advice.h"
 #include "common/model/outcome.h"
 #include "common/model/resized_cases.h"
@@ -28,9 +27,8 @@ Json WithLabels(const Evaluation& evaluation) {
   return json;
 }
 
-// Returns `measurements` as release 0.1 wrote it, with one entry per timed case. The first
-// measurement names the baseline that scores the candidate. Other baselines are left out, because
-// scripts written for that release expect each case once.
+// Returns `measurements`, with one entry per timed case. The first measurement names the baseline
+// that scores the candidate, and other baselines are left out.
 Json FlatMeasurements(const Outcome& outcome) {
   Json list = Json::array();
   const auto* correct = std::get_if<Correct>(&outcome);
@@ -53,7 +51,6 @@ Json FlatMeasurements(const Outcome& outcome) {
                     {"noise", m.noise},
                     {"floor_us", m.floor_us},
                     {"below_floor", m.below_floor},
-                    {"warm_candidate_us", 0.0},  // No release has measured it.
                     {"sm_clock_mhz", m.sm_clock_mhz},
                     {"candidate_block_us", m.candidate_block_us},
                     {"baseline_block_us", m.baseline_block_us}});
@@ -72,21 +69,11 @@ Json StageTotals(const Evaluation& evaluation) {
   return totals;
 }
 
-// Returns the record that `eval --json` prints, in the selected format (json_format.h).
+// Returns the record that `eval --json` prints.
 Json EvaluationRecord(const Evaluation& evaluation) {
   Json json = WithLabels(evaluation);
   json["measurements"] = FlatMeasurements(WithTimingsAtAnySizes(evaluation.outcome));
   json["stages_ms"] = StageTotals(evaluation);
-  if (SelectedJsonFormat() == JsonFormat::k1) {
-    json["outcome"] = OutcomeName(evaluation.outcome);
-    json["outcome_details"] = ToJson(evaluation.outcome);
-  }
-  return json;
-}
-
-Json RunStatusRecord(const RunStatus& status) {
-  Json json = ToJson(status);
-  if (SelectedJsonFormat() == JsonFormat::k1) json["version"] = ToString(status.version);
   return json;
 }
 
@@ -136,14 +123,9 @@ Json JobJson(const JobStatus& status) {
 }
 
 std::string BestJson(const BestTable& best) { return JsonLine(ToJson(best)); }
-std::string StatusJson(const RunStatus& status) { return JsonLine(RunStatusRecord(status)); }
+std::string StatusJson(const RunStatus& status) { return JsonLine(ToJson(status)); }
 std::string StatusJson(const JobStatus& status) { return JsonLine(ToJson(status)); }
-
-std::string StatusJson(const ClusterStatus& status) {
-  Json json = ToJson(status);
-  for (size_t i = 0; i < status.runs.size(); ++i) json["runs"][i] = RunStatusRecord(status.runs[i]);
-  return JsonLine(json);
-}
+std::string StatusJson(const ClusterStatus& status) { return JsonLine(ToJson(status)); }
 
 std::string RunJson(const History& history, const BestTable& best, Json episodes,
                     const Json& beside) {

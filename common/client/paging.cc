@@ -30,8 +30,6 @@ Result<History> FetchHistory(Client& client, RunId run, Duration timeout) {
   while (history.evaluations.size() == ask.first + ask.count) {
     ask.first += ask.count;
     ASSIGN_OR_RETURN(History page, client.Ask<History>(ask, timeout));
-    // A coordinator of release 0.1 returns the whole history for every request.
-    if (page.first != ask.first) break;
     std::ranges::move(page.evaluations, std::back_inserter(history.evaluations));
   }
   return history;

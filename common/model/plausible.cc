@@ -28,10 +28,8 @@ tl::unexpected<Error> Cannot(std::string why) {
   return Fail(ErrorCode::kInvalidInput, std::move(why));
 }
 
-// What the speed-up is over. The simulated device of release 0.1 had another word.
-bool IsOverEager(const Measurement& m) {
-  return m.baseline == "eager" || m.baseline == "simulated";
-}
+// What the speed-up is over.
+bool IsOverEager(const Measurement& m) { return m.baseline == "eager"; }
 
 bool Positive(double value) { return std::isfinite(value) && value > 0; }
 
@@ -119,7 +117,7 @@ Status CheckMeasurement(const Measurement& m, DeviceKind kind, const std::vector
 Status CheckCorrect(const Correct& correct, DeviceKind kind, const Task& task) {
   if (!std::isfinite(correct.speedup) || correct.speedup < 0)
     return Cannot("a non-finite or negative speed-up");
-  double logs = 0, logs_01 = 0;  // release 0.1 counted a tie as 1
+  double logs = 0;
   std::set<std::pair<CaseRole, Dims>> timed;
   const std::vector<Case> cases = UsedCases(correct, kind, task);
   for (const Measurement& m : correct.measurements) {
@@ -128,7 +126,6 @@ Status CheckCorrect(const Correct& correct, DeviceKind kind, const Task& task) {
     if (!timed.emplace(m.timed_case.role, m.timed_case.dims).second)
       return Cannot("a case that was timed twice");
     logs += std::log(m.speedup);
-    if (m.comparison != Comparison::kTie) logs_01 += std::log(m.speedup);
   }
   if (timed.empty())
     return correct.speedup == 0 ? Status() : Cannot("a speed-up without a measurement");
@@ -136,7 +133,7 @@ Status CheckCorrect(const Correct& correct, DeviceKind kind, const Task& task) {
     if (one.role == CaseRole::kTrain && !timed.contains({one.role, one.dims}))
       return Cannot("measurements that leave out a case");
   const double said = std::log(correct.speedup), count = static_cast<double>(timed.size());
-  if (!(std::abs(said - logs / count) <= kSame || std::abs(said - logs_01 / count) <= kSame))
+  if (!(std::abs(said - logs / count) <= kSame))
     return Cannot(fmt::format("a speed-up of {:.4g} where its measurements give {:.4g}",
                               correct.speedup, std::exp(logs / count)));
   return {};

@@ -57,12 +57,6 @@ TEST(Plausible, WhatAnHonestWorkerSaysPasses) {
   EXPECT_TRUE(Check(said));
 }
 
-TEST(Plausible, Release01CountsATieAsOne) {
-  Evaluation said = Honest(1.02);
-  CorrectOf(said).speedup = 1;
-  EXPECT_TRUE(Check(said));
-}
-
 TEST(Plausible, WhatIsNeverARewardIsNotLookedAt) {
   Evaluation nowhere;  // infrastructure
   EXPECT_TRUE(Check(nowhere));

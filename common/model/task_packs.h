@@ -15,8 +15,6 @@ constexpr size_t kMaxTasksOfPack = 128;
 constexpr size_t kMaxTaskPackBytes = size_t{16} << 20;
 constexpr size_t kMaxPackBytesOfRequest = size_t{32} << 20;
 constexpr size_t kMaxPackBytesOfRun = size_t{2} << 30;
-// A spec whose packs are at most this large also fits into one message when it is unpacked.
-constexpr size_t kMaxUnpackedSpecBytes = size_t{60} << 20;
 
 // Appends a pack's tasks to their suite. Returns false if the spec has no such suite.
 [[nodiscard]] inline bool AppendPackedTasks(Suite pack, RunSpec& spec) {

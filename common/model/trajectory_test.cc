@@ -66,8 +66,9 @@ TEST(Trajectory, ItsStepsSayWhatRelease01SaidInTurns) {
   EXPECT_TRUE(now.turns.empty());
   ASSERT_EQ(now.steps.size(), 2u);
   EXPECT_EQ(Summarize(now).oldest, (PolicyVersion{1, 4}));
-  UseTurns(now);
-  EXPECT_EQ(now, old);
+  EXPECT_EQ(CandidateOf(std::get<Generation>(now.steps[0])), "text");
+  EXPECT_EQ(std::get<Judged>(now.steps[1]).evaluation, old.turns[0].evaluation);
+  EXPECT_EQ(std::get<Judged>(now.steps[1]).reward, 0.75);
 }
 
 TEST(Trajectory, AStepWeighsWhatItHolds) {

@@ -1,7 +1,5 @@
 #include "common/packs/run_upload.h"
 
-#include <fmt/format.h>
-
 #include <set>
 #include <utility>
 
@@ -29,8 +27,6 @@ uint64_t UnpackedBytes(const std::vector<TaskPack>& packs) {
 Result<RunUpload> RunUpload::Make(RunSpec spec) {
   RETURN_IF_ERROR(CheckTaskCount(spec));
   RunUpload upload;
-  // An earlier coordinator would ignore the task order, and FindTaskPacks detects such a one.
-  if (spec.task_order != TaskOrder::kShuffled) upload.phase_ = Phase::kFind;
   if (WeightOf(spec.suites) <= kLeastPackedBytes) {
     upload.submission_.spec = std::move(spec);
     return upload;
@@ -84,29 +80,10 @@ Result<std::optional<RunId>> RunUpload::Take(Result<ClientReply> reply) {
 }
 
 Status RunUpload::TakeFailure(const Error& error) {
-  if (phase_ == Phase::kFind && error.code == ErrorCode::kInvalidInput)
-    return UnpackForEarlierCoordinator();
   if (phase_ != Phase::kSubmit || error.code != ErrorCode::kMissing || !packed() ||
       ++retries_ > kMaxUploadRetries)
     return tl::unexpected(error);
   phase_ = Phase::kFind;
-  return {};
-}
-
-Status RunUpload::UnpackForEarlierCoordinator() {
-  const RunSpec& spec = submission_.spec;
-  if (spec.task_order != TaskOrder::kShuffled)
-    return Fail(ErrorCode::kInvalidInput,
-                "this coordinator does not support task_order; upgrade it, or remove task_order "
-                "from the run file");
-  if (const uint64_t bytes = UnpackedBytes(packs_) + WeightOf(spec); bytes > kMaxUnpackedSpecBytes)
-    return Fail(ErrorCode::kInvalidInput,
-                fmt::format("the run's {} tasks take {} MiB, and this coordinator accepts {} MiB; "
-                            "upgrade it, or name fewer suites",
-                            spec.packed_tasks, bytes >> 20, kMaxUnpackedSpecBytes >> 20));
-  ASSIGN_OR_RETURN(submission_.spec, Unpacked());
-  packs_.clear();
-  phase_ = Phase::kSubmit;
   return {};
 }
 

@@ -1,6 +1,5 @@
 // The requests that submit one run. A small run is a single SubmitRun. A large run is packed, and
-// only the packs that the coordinator lacks are uploaded. A coordinator of an earlier release
-// receives the whole run in one message, if it fits. Pure; not shared among threads.
+// only the packs that the coordinator lacks are uploaded. Pure; not shared among threads.
 #pragma once
 
 #include <cstddef>
@@ -40,7 +39,6 @@ class RunUpload {
   // Returns how many of the missing packs the next request uploads.
   [[nodiscard]] size_t NextPortion() const;
   [[nodiscard]] Status TakeFailure(const Error& error);
-  [[nodiscard]] Status UnpackForEarlierCoordinator();
 
   SubmitRun submission_;
   std::vector<TaskPack> packs_;

@@ -11,9 +11,8 @@
 namespace warpsmith {
 namespace {
 
-// Answers as coordinator/core/task_pack_cache.cc does, or as a coordinator that has no packs.
+// Answers as coordinator/core/task_pack_cache.cc does.
 struct PackServer {
-  bool earlier_release = false;
   int restarts = 0;  // Each loses the uploaded packs just before a submission.
   std::map<std::string, TaskPack> packs;
   size_t requests = 0;
@@ -23,7 +22,6 @@ struct PackServer {
   Result<ClientReply> Answer(const ClientRequest& request) {
     ++requests;
     if (const auto* submission = std::get_if<SubmitRun>(&request)) return Accept(submission->spec);
-    if (earlier_release) return Fail(ErrorCode::kInvalidInput, "unsupported request");
     TaskPacksFound found;
     if (const auto* find = std::get_if<FindTaskPacks>(&request)) {
       for (const std::string& digest : find->digests)
@@ -79,23 +77,6 @@ TEST(RunUpload, UploadsAgainAfterARestartButNotForever) {
   const RunSpec spec = RunOfManyTasks(100, 10'000);
   EXPECT_TRUE(PackServer{.restarts = 2}.Submit(spec));
   EXPECT_EQ(PackServer{.restarts = 100}.Submit(spec).error().code, ErrorCode::kMissing);
-}
-
-TEST(RunUpload, AnEarlierCoordinatorGetsTheWholeRunIfItFits) {
-  PackServer server{.earlier_release = true};
-  const RunSpec spec = RunOfManyTasks(100, 10'000);
-  ASSERT_TRUE(server.Submit(spec));
-  EXPECT_EQ(server.accepted, spec);
-  EXPECT_THAT(server.Submit(RunOfManyTasks(64, 1'000'000)).error().message,
-              testing::HasSubstr("64 tasks take 61 MiB, and this coordinator accepts 60 MiB"));
-}
-
-TEST(RunUpload, AnEarlierCoordinatorDoesNotSilentlyIgnoreTheTaskOrder) {
-  RunSpec spec = RunOfManyTasks(2);
-  spec.task_order = TaskOrder::kLearningProgress;
-  EXPECT_THAT(PackServer{.earlier_release = true}.Submit(spec).error().message,
-              testing::HasSubstr("does not support task_order"));
-  EXPECT_TRUE(PackServer().Submit(spec));
 }
 
 TEST(RunUpload, TooManyTasksGiveTheCountAndTheRemedy) {

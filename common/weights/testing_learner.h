@@ -29,7 +29,7 @@ struct FakeLearner {
             .size_bytes = weights.size(),
             .chunk_bytes = 4096,
             .sha256 = Sha256Hex(weights),
-            .checksums_sha256 = of_release_01 ? "" : DigestOfChunks(Digests())};
+            .checksums_sha256 = DigestOfChunks(Digests())};
   }
   std::vector<std::string> Digests() const {
     std::vector<std::string> digests;
@@ -38,7 +38,8 @@ struct FakeLearner {
     return digests;
   }
   // Serves chunks until `done`; `change` may spoil one.
-  void Serve(const std::function<bool()>& done, const std::function<void(Chunk&)>& change = {}) {
+  void Serve(const std::function<bool()>& done,
+             const std::function<void(Chunk&, std::string&)>& change = {}) {
     TimePoint end = SystemClock().Now() + std::chrono::seconds(60);
     while (!done() && SystemClock().Now() < end) {
       auto envelope = router->Receive(std::chrono::milliseconds(20));
@@ -48,17 +49,10 @@ struct FakeLearner {
       if (request.offset > weights.size()) continue;
       ++served;
       peer = envelope->peer;
-      Chunk chunk{.run = request.run,
-                  .version = request.version,
-                  .offset = request.offset,
-                  .bytes = weights.substr(request.offset, request.bytes)};
-      if (request.xxh128 && !of_release_01)
-        chunk.xxh128 = Xxh128Hex(chunk.bytes);
-      else
-        chunk.sha256 = Sha256Hex(chunk.bytes);
-      if (change) change(chunk);
-      const auto attachment =
-          SharedBytes::Of(chunk.sha256.empty() ? std::exchange(chunk.bytes, {}) : "");
+      std::string bytes = weights.substr(request.offset, request.bytes);
+      Chunk chunk{request.run, request.version, request.offset, Xxh128Hex(bytes)};
+      if (change) change(chunk, bytes);
+      const auto attachment = SharedBytes::Of(std::move(bytes));
       (void)router->Send({envelope->peer, Encode(WeightsReply(chunk)), {}, attachment});
     }
   }
@@ -66,7 +60,6 @@ struct FakeLearner {
   std::string weights;
   int served = 0;
   std::string peer;  // who asked last
-  bool of_release_01 = false;
 };
 
 }  // namespace warpsmith

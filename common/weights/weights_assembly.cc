@@ -5,7 +5,6 @@
 
 #include "common/runtime/checksum.h"
 #include "common/runtime/file_digests.h"
-#include "common/runtime/sha256.h"
 
 namespace warpsmith {
 namespace {
@@ -89,8 +88,7 @@ std::vector<ChunkRequest> WeightsAssembly::Due(TimePoint now, Duration repeat) {
     if (ask.when == TimePoint::min() ||
         now - std::max(ask.when, moved_) >=
             patience * (1 << std::min(ask.repeated, kMostDoublings)))
-      due.push_back(
-          {announcement_.run, announcement_.version, offset, SizeAt(offset), by_checksums()});
+      due.push_back({announcement_.run, announcement_.version, offset, SizeAt(offset)});
   }
   return due;
 }
@@ -101,19 +99,16 @@ void WeightsAssembly::Asked(const ChunkRequest& request, TimePoint now) {
   ask = {now, ++asks_, ask.when == TimePoint::min() ? 0 : ask.repeated + 1};
 }
 
-Result<bool> WeightsAssembly::Take(TimePoint now, const Chunk& chunk, std::string_view attachment) {
+Result<bool> WeightsAssembly::Take(TimePoint now, const Chunk& chunk, std::string_view bytes) {
   if (chunk.run != announcement_.run || chunk.version != announcement_.version) return false;
   const auto found = asked_.find(chunk.offset);
   if (found == asked_.end()) return false;
-  const std::string_view bytes = by_checksums() ? attachment : chunk.bytes;
   const size_t index = chunk.offset / announcement_.chunk_bytes;
   const std::string& checksum = expected_.empty() ? chunk.xxh128 : expected_[index];
-  const bool sound =
-      by_checksums() ? Xxh128Hex(bytes) == checksum : Sha256Hex(bytes) == chunk.sha256;
-  if (!sound || bytes.size() != SizeAt(chunk.offset))
+  if (Xxh128Hex(bytes) != checksum || bytes.size() != SizeAt(chunk.offset))
     return Fail(ErrorCode::kCorrupt, "a chunk does not match its digest");
   RETURN_IF_ERROR(received_->files.Write(chunk.offset, bytes));
-  if (by_checksums()) digests_[index] = checksum;
+  digests_[index] = checksum;
   const uint64_t order = found->second.order;
   asked_.erase(found);
   received_->verified_bytes =
@@ -126,12 +121,8 @@ Result<bool> WeightsAssembly::Take(TimePoint now, const Chunk& chunk, std::strin
 }
 
 Status WeightsAssembly::Finish(const fs::path& to) {
-  bool same = DigestOfChunks(digests_) == announcement_.checksums_sha256;
-  if (!by_checksums()) {
-    ASSIGN_OR_RETURN(const FileDigests whole, DigestFile(path_));
-    same = whole.sha256 == announcement_.sha256;
-  }
-  if (!same) return Fail(ErrorCode::kCorrupt, "the weights do not match their digest");
+  if (DigestOfChunks(digests_) != announcement_.checksums_sha256)
+    return Fail(ErrorCode::kCorrupt, "the weights do not match their digest");
   // Not synced: a worker that starts again pulls its weights anew.
   std::error_code error;
   fs::remove_all(to, error);  // a copy that the policy did not take

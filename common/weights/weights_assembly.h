@@ -56,9 +56,9 @@ class WeightsAssembly {
   // has come for `repeat`, nor for several of the gaps at which chunks have been coming.
   std::vector<ChunkRequest> Due(TimePoint now, Duration repeat);
   void Asked(const ChunkRequest& request, TimePoint now);
-  // `attachment`: of the chunk's message. False: not one that was asked for (a late copy, or
+  // `bytes`: the message's attachment. False: not one that was asked for (a late copy, or
   // another version's). kCorrupt: it is not what its digest says; kExhausted: the disk is full.
-  Result<bool> Take(TimePoint now, const Chunk& chunk, std::string_view attachment);
+  Result<bool> Take(TimePoint now, const Chunk& chunk, std::string_view bytes);
   bool complete() const { return asked_.empty() && next_ >= announcement_.size_bytes; }
 
   // Checks the whole and moves it. kCorrupt: it is not what was announced.
@@ -73,8 +73,6 @@ class WeightsAssembly {
   WeightsAssembly(WeightsAnnouncement announcement, std::filesystem::path path, size_t window,
                   JoinedFiles files);
   uint32_t SizeAt(uint64_t offset) const;
-  // Not where the learner, or the coordinator that passed its word on, is of release 0.1.
-  bool by_checksums() const { return !announcement_.checksums_sha256.empty(); }
 
   WeightsAnnouncement announcement_;
   const std::filesystem::path path_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/model/protocol.h"
 #include "common/model/trajectory.h"
 #include "common/net/zmq_transport.h"
 #include "common/runtime/log.h"
@@ -23,7 +24,7 @@ WeightsDownload::WeightsDownload(Options options, Transport& learner, WeightsAss
       learner_(learner),
       assembly_(assembly),
       weights_(assembly.announcement()),
-      reports_(options_.relay != nullptr && !weights_.checksums_sha256.empty()),
+      reports_(options_.relay != nullptr),
       source_(reports_ ? nullptr : &learner),
       last_heard_(SystemClock().Now()) {
   if (reports_) options_.relay->Offer(weights_.run, weights_.version, assembly.received());
@@ -96,10 +97,10 @@ Result<bool> WeightsDownload::Receive(Transport& from, Duration wait) {
     RETURN_IF_ERROR(Follow(*plan));
   const auto* chunk = std::get_if<Chunk>(&*reply);
   if (!is_ours(chunk)) return false;
-  if (reports_ && !from_relay && chunk->offset == weights_.size_bytes) {
-    reports_ = false;  // A learner of release 0.3 takes a report for a request of no bytes.
-    UseSource({});
-  }
+  if (const Status same =
+          CheckProtocol("puller", from_relay ? "relay" : "learner", chunk->protocol_version);
+      !same)
+    return fail(same.error());
   Result<bool> taken = assembly_.Take(SystemClock().Now(), *chunk, envelope->attachment.view);
   if (!taken && taken.error().code == ErrorCode::kCorrupt) return fail(taken.error());
   return taken;

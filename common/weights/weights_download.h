@@ -45,7 +45,7 @@ class WeightsDownload {
   Transport& learner_;
   WeightsAssembly& assembly_;
   const WeightsAnnouncement& weights_;
-  bool reports_;                      // It is false without a relay, or with an earlier learner.
+  const bool reports_;                // It is false without a relay.
   Transport* source_;                 // It is null until the learner has named one.
   std::unique_ptr<Transport> relay_;  // the source, if that is a relay
   std::string source_endpoint_, rejected_endpoint_;

@@ -70,7 +70,6 @@ TEST_F(Puller, FetchesAnOddSizeAndKeepsTheNewestTwo) {
   WeightsPuller puller(options, Tell());
   for (uint64_t step = 1; step <= 4; ++step) {
     learner.weights[step] ^= 1;
-    learner.of_release_01 = step == 1;
     puller.Pull({learner.Announce(step)});
     learner.Serve([&] { return Events() == step; });
     auto pulled = Last<WeightsPulled>();
@@ -111,7 +110,8 @@ TEST_F(TimedPuller, SaysThatWeightsAreComingOnlyWhenChunksCome) {
   options.silence = 2s;
   WeightsPuller puller(options, Tell());
   puller.Pull({learner.Announce(1)});
-  learner.Serve([&] { return Events() == 1; }, [](Chunk& chunk) { chunk.run = RunId(99); });
+  learner.Serve([&] { return Events() == 1; },
+                [](Chunk& chunk, std::string&) { chunk.run = RunId(99); });
   EXPECT_EQ(coming_, 0);
   puller.Pull({learner.Announce(1)});
   learner.Serve([&] { return Events() == 2; });
@@ -138,33 +138,35 @@ TEST_F(Puller, KeepsTheRunsPulledLast) {
 TEST_F(Puller, RefusesAChunkThatWasSpoilt) {
   FakeLearner learner(folder_.path(), 50'000);
   WeightsPuller puller(Options(), Tell());
-  for (size_t pulls = 1; pulls <= 2; ++pulls) {
-    learner.of_release_01 = pulls == 2;
-    puller.Pull({learner.Announce(1)});
-    learner.Serve([&] { return Events() == pulls; },
-                  [](Chunk& chunk) {
-                    if (chunk.offset == 8192) chunk.bytes[5] ^= 1;
-                  });
-    EXPECT_NE(Last<WeightsPullFailed>().why.find("a chunk does not match"), std::string::npos);
-  }
   puller.Pull({learner.Announce(1)});
-  learner.Serve([&] { return Events() == 3; });
+  learner.Serve([&] { return Events() == 1; },
+                [](Chunk& chunk, std::string& bytes) {
+                  if (chunk.offset == 8192) bytes[5] ^= 1;
+                });
+  EXPECT_NE(Last<WeightsPullFailed>().why.find("a chunk does not match"), std::string::npos);
+  puller.Pull({learner.Announce(1)});
+  learner.Serve([&] { return Events() == 2; });
   EXPECT_EQ(Last<WeightsPulled>().version.step, 1u);
+}
+
+TEST_F(Puller, RefusesALearnerOfAnotherProtocol) {
+  FakeLearner learner(folder_.path(), 50'000);
+  WeightsPuller puller(Options(), Tell());
+  puller.Pull({learner.Announce(1)});
+  learner.Serve([&] { return Events() == 1; },
+                [](Chunk& chunk, std::string&) { chunk.protocol_version = 0; });
+  EXPECT_NE(Last<WeightsPullFailed>().why.find("the learner uses protocol 2"), std::string::npos);
 }
 
 TEST_F(Puller, RefusesAWholeThatIsNotWhatWasAnnounced) {
   FakeLearner learner(folder_.path(), 50'000);
   WeightsPuller puller(Options(), Tell());
-  for (size_t pulls = 1; pulls <= 2; ++pulls) {
-    learner.of_release_01 = pulls == 2;
-    auto announcement = learner.Announce(pulls);
-    (learner.of_release_01 ? announcement.sha256 : announcement.checksums_sha256) =
-        Sha256Hex("other");
-    puller.Pull({announcement});
-    learner.Serve([&] { return Events() == pulls; });
-    EXPECT_NE(Last<WeightsPullFailed>().why.find("digest"), std::string::npos);
-    EXPECT_EQ(Files("run-3"), 0u) << "nothing half is left";
-  }
+  auto announcement = learner.Announce(1);
+  announcement.checksums_sha256 = Sha256Hex("other");
+  puller.Pull({announcement});
+  learner.Serve([&] { return Events() == 1; });
+  EXPECT_NE(Last<WeightsPullFailed>().why.find("digest"), std::string::npos);
+  EXPECT_EQ(Files("run-3"), 0u) << "nothing half is left";
 }
 
 // It comes back under its own incarnation, with the weights that it had.
@@ -210,7 +212,7 @@ TEST_F(TimedPuller, GoesOnInTheMiddleOfAShard) {
   announcement.files = {{"a", 30'000}, {"b", 70'000}};
   puller.Pull({announcement});
   learner.Serve([&] { return Events() == 1; },
-                [](Chunk& chunk) {
+                [](Chunk& chunk, std::string&) {
                   if (chunk.offset >= 10 * 4096) chunk.run = RunId(99);  // as good as lost
                 });
   learner.served = 0;
@@ -227,7 +229,7 @@ TEST_F(Puller, AsksAgainForChunksThatWereLost) {
   puller.Pull({learner.Announce(1)});
   std::set<uint64_t> lost;
   learner.Serve([&] { return Events() == 1; },
-                [&](Chunk& chunk) {
+                [&](Chunk& chunk, std::string&) {
                   if (lost.insert(chunk.offset).second) chunk.run = RunId(99);  // as good as lost
                 });
   EXPECT_EQ(*ReadFile(Last<WeightsPulled>().path), learner.weights);
@@ -286,22 +288,6 @@ TEST_F(Puller, HangsUpOnALearnerWhoseMessageNeverEnds) {
     std::this_thread::sleep_for(5ms);
   }
   EXPECT_TRUE(learner.IsClosed());
-}
-
-TEST_F(Puller, KeepsNoChecksumThatItDidNotCheck) {
-  FakeLearner learner(folder_.path(), 20 * 4096);
-  learner.of_release_01 = true;
-  auto assembly = *WeightsAssembly::Make(learner.Announce(1), folder_.path() / "part", 20);
-  const auto allocated = [] { return mallinfo2().uordblks + mallinfo2().hblkhd; };
-  const size_t before = allocated();
-  for (const ChunkRequest& request : assembly->Due({}, 2s)) {
-    Chunk chunk{request.run, request.version, request.offset};
-    chunk.bytes = learner.weights.substr(request.offset, request.bytes);
-    chunk.sha256 = Sha256Hex(chunk.bytes);
-    chunk.xxh128.assign(1 << 20, 'x');
-    ASSERT_TRUE(*assembly->Take({}, chunk, ""));
-  }
-  EXPECT_LT(allocated(), before + (4 << 20));
 }
 
 TEST_F(Puller, ALearnerThatIsSlowerThanTheRepeatIsNotAskedForCopies) {

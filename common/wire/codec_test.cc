@@ -115,8 +115,8 @@ TYPED_TEST(CodecTest, MutatedBytesNeverDoMoreThanFailToDecode) {
 
 ToCoordinator SomeResult() {
   for (uint64_t seed = 0;; ++seed) {
-    auto message = Filler(seed).Make<TrajectoryResult>();
-    if (!message.trajectory.turns.empty()) return WorkerMessage(message);
+    auto message = Filler(seed).Make<StepsDone>();
+    if (!message.steps.empty()) return WorkerMessage(message);
   }
 }
 
@@ -150,7 +150,7 @@ TEST(Codec, AnotherMagicKindOrVersionIsCorruptAndSaysWhich) {
   ASSERT_FALSE(read);
   EXPECT_EQ(read.error().code, ErrorCode::kCorrupt);
   EXPECT_THAT(read.error().message, HasSubstr("format version 99"));
-  EXPECT_THAT(read.error().message, HasSubstr("one apart at most"));
+  EXPECT_THAT(read.error().message, HasSubstr("need the same release"));
 }
 
 TEST(Codec, APeerOfAnotherReleaseIsToldFromOneThatTalksNonsense) {

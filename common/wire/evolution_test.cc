@@ -85,13 +85,13 @@ TEST(Evolution, AWordOfALaterReleaseIsCarriedAndNamedUnrecognized) {
 }
 
 TEST(Evolution, WhoActsOnARecordIsToldWhatItDoesNotKnow) {
-  RolloutJob job;
+  EvaluationJob job;
   EXPECT_TRUE(CheckKnown(job));
   job.task.inputs.resize(2);
   job.task.inputs[1].dtype = static_cast<Dtype>(17);
   const Status known = CheckKnown(JobBody(job));
   ASSERT_FALSE(known);
-  EXPECT_THAT(known.error().message, HasSubstr("rollout_job.task.inputs[1].dtype (value 17)"));
+  EXPECT_THAT(known.error().message, HasSubstr("evaluation_job.task.inputs[1].dtype (value 17)"));
   EXPECT_THAT(known.error().message, HasSubstr("bring this program to that release"));
   EXPECT_FALSE(CheckKnown(Judged(Unrecognized{.number = 42})));
 }
@@ -138,7 +138,7 @@ TEST(Evolution, MembersThatAnEarlierReleaseDidNotHaveAreAsBefore) {
   ASSERT_TRUE(read) << read.error().message;
   const auto& welcome = std::get<WelcomeWorker>(std::get<CoordinatorToWorker>(*read));
   EXPECT_EQ(welcome.epoch, 9u);
-  EXPECT_EQ(welcome.protocol, 1u) << "the only one there was";
+  EXPECT_EQ(welcome.cluster, "");
 }
 
 // ---- bounds

@@ -54,7 +54,7 @@ Status DecodeFrame(uint16_t kind, const char* name, std::string_view bytes,
   if (header.version != kFormatVersion)
     return corrupt("format version " + std::to_string(header.version) +
                    ", this release reads version " + std::to_string(kFormatVersion) +
-                   "; use releases that are one apart at most");
+                   "; all processes of a cluster need the same release");
   if (header.kind != kind) return corrupt("kind " + std::to_string(header.kind));
 
   bytes.remove_prefix(sizeof header);

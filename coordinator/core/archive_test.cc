@@ -65,8 +65,8 @@ class ArchiveRuns : public CoordinatorTest {
   void Joins(std::vector<HeldLease> held = {}) {
     Says(kAnna, RegisterWorker{.devices = {{.kind = DeviceKind::kHost}},
                                .policies = {"llm", "trained_llm"},
-                               .capacity = 64,
-                               .held = std::move(held)});
+                               .held = std::move(held),
+                               .credits = 64});
   }
   std::vector<double> Shown(const AssignJob& job) {
     Says(kAnna, AskArchive{job.job});

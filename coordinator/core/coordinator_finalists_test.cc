@@ -21,7 +21,7 @@ class FinalistsTest : public CoordinatorTest {
     RegisterWorker offer;
     offer.devices = std::move(devices);
     offer.policies = {"random", "grammar"};
-    offer.capacity = 1;
+    offer.credits = 1;
     Says(worker, offer);
   }
   // A run of one episode, whose last candidate is its best, judged on a device of this worker.
@@ -58,7 +58,7 @@ TEST_F(FinalistsTest, ARunIsCompleteOnceItsBestKernelWasJudgedAgain) {
   EXPECT_THAT(StatusOf(run).problem, HasSubstr("waits for a worker with a device of kind host"));
   RegisterWorker offer;
   offer.devices = {{.name = "a CPU"}};
-  offer.capacity = 1;
+  offer.credits = 1;
   Says(kBert, offer);
   const AssignJob job = Assigned(kBert);
   EXPECT_THAT(StatusOf(run).problem, HasSubstr("confirming its best kernels"));
@@ -127,7 +127,7 @@ TEST_F(FinalistsTest, NobodyWaitsForAWorkerThatSaysItHoldsNothing) {
   Joins(kAnna, {Gpu("one")});
   RegisterWorker idle;
   idle.devices = {Gpu("two")};
-  idle.capacity = 0;
+  idle.credits = 0;
   Says(kBert, idle);
   const RunId run = Searches(kAnna);
   auto jobs = Heard<AssignJob>(kAnna);
@@ -163,7 +163,7 @@ TEST_F(FinalistsTest, ARestartLosesNoFinalistAndChoosesNoneTwice) {
   EXPECT_EQ(StatusOf(run).state, RunState::kFinishing);
   RegisterWorker offer;
   offer.devices = {Gpu("one")};
-  offer.capacity = 8;
+  offer.credits = 8;
   offer.held = {{job.job, job.fence}};
   Says(kAnna, offer);
   AssignJob adopted = job;
@@ -288,27 +288,6 @@ TEST_F(FinalistsTest, ALearningRunIsJudgedAgainWhileItsLastBatchIsTrained) {
   LearnerSays("lena", CheckpointDurable(Checkpoint(run, {1, 1}, {}, {0})));
   LearnerSays("lena", RunTrained{run, {1, 1}});
   EXPECT_EQ(StatusOf(run).state, RunState::kFinishing);
-  Judges(kAnna, job, Correct{{}, 1.2});
-  EXPECT_EQ(StatusOf(run).state, RunState::kComplete);
-}
-
-TEST_F(FinalistsTest, AWorkerOfRelease01CanConfirm) {
-  RegisterWorker offer;
-  offer.devices = {Gpu("one")};
-  offer.policies = {"random"};
-  offer.protocol_version = 1;
-  offer.newest_protocol = 0;
-  offer.capacity = 1;
-  Joins(kBert, {Gpu("one")});
-  const RunId run = Searches(kBert);
-  const AssignJob lost = Assigned(kBert);
-  Says(kBert, Leaving{});
-  Says(kBert, JobFailed{lost.job, lost.fence, InfrastructureKind::kWorkerLost, "leaving"});
-  Says(kAnna, offer);
-  Pass(seconds(1));
-  const AssignJob job = Assigned(kAnna);
-  EXPECT_EQ(job.task, 0u);
-  EXPECT_FALSE(std::get<EvaluationJob>(job.body).task.cuda_cases.empty());
   Judges(kAnna, job, Correct{{}, 1.2});
   EXPECT_EQ(StatusOf(run).state, RunState::kComplete);
 }

@@ -411,24 +411,19 @@ TEST_F(FleetTest, EachLaneIsShownWithItsJobsAndWhatItsWorkerSawLast) {
 }
 
 TEST_F(FleetTest, ResultsInARowAreAcknowledgedTogetherAndNoneBetweenThem) {
-  for (const uint32_t protocol : {kNewestProtocol, kOldestProtocol}) {
-    const WorkerId worker = Next();
-    Says(worker, RegisterWorker{.newest_protocol = protocol, .devices = {{}}});
-    const JobId id = SubmitList(std::vector<std::string>(6, "a"), "auto", {}, worker.value());
-    const AssignJob job = Assigned(worker);
-    std::vector<Event> together;
-    for (const uint32_t index : {0, 1, 2, 4})
-      together.push_back(
-          WorkerSaid{worker, EvaluationResult{id, job.fence, index, Record(job, Rejected{})}});
-    Effects effects = core->Step(now, together);
-    ASSERT_EQ(effects.size(), 1u) << "nothing is said before they are stored";
-    pending.push_back(std::get<StoreRecords>(effects[0]));
-    StoreCatchesUp();
-    using Acks = std::vector<AckEvaluation>;
-    EXPECT_EQ(Heard<AckEvaluation>(worker),
-              (protocol == kNewestProtocol ? Acks{{id, 0, 2}, {id, 4}}
-                                           : Acks{{id, 0}, {id, 1}, {id, 2}, {id, 4}}));
-  }
+  const WorkerId worker = Next();
+  Says(worker, RegisterWorker{.devices = {{}}});
+  const JobId id = SubmitList(std::vector<std::string>(6, "a"), "auto", {}, worker.value());
+  const AssignJob job = Assigned(worker);
+  std::vector<Event> together;
+  for (const uint32_t index : {0, 1, 2, 4})
+    together.push_back(
+        WorkerSaid{worker, EvaluationResult{id, job.fence, index, Record(job, Rejected{})}});
+  Effects effects = core->Step(now, together);
+  ASSERT_EQ(effects.size(), 1u) << "nothing is said before they are stored";
+  pending.push_back(std::get<StoreRecords>(effects[0]));
+  StoreCatchesUp();
+  EXPECT_EQ(Heard<AckEvaluation>(worker), (std::vector<AckEvaluation>{{id, 0, 2}, {id, 4}}));
 }
 
 // ---- a fleet of several sorts
@@ -438,7 +433,7 @@ class MixedFleet : public FleetTest {
   MixedFleet() { judges_again = true; }
   void Joins(const WorkerId& worker, std::vector<DeviceFacts> devices) {
     Says(worker,
-         RegisterWorker{.devices = std::move(devices), .policies = {"random"}, .capacity = 16});
+         RegisterWorker{.devices = std::move(devices), .policies = {"random"}, .credits = 16});
   }
   ClientReply SubmitFor(DeviceFilter needs) {
     return Ask(SubmitEvaluation{"list " + std::to_string(++lists_),

@@ -51,12 +51,12 @@ TEST_F(LearningTest, TheIncarnationIsDurableBeforeTheLearnerHearsOfIt) {
 
 TEST_F(LearningTest, ALearnerOfAnotherProtocolVersionIsRefusedWithWhatToDoAndReplacesNobody) {
   RegisterLearner foreign;
-  foreign.protocol_version = foreign.newest_protocol = kNewestProtocol + 1;
+  foreign.protocol_version = 99;
   LearnerSays("lola", foreign);
   const auto refused = LearnerHeard<Refused>("lola");
   ASSERT_EQ(refused.size(), 1u);
-  EXPECT_THAT(refused[0].why, HasSubstr("the learner " + std::to_string(kNewestProtocol + 1)));
-  EXPECT_THAT(refused[0].why, HasSubstr("one apart"));
+  EXPECT_THAT(refused[0].why, HasSubstr("the learner uses protocol 99"));
+  EXPECT_THAT(refused[0].why, HasSubstr("the coordinator uses protocol 3"));
   LearnerSays("lola", Heartbeat{});  // it does not listen
   EXPECT_EQ(LearnerHeard<Unknown>("lola").size(), 1u);
   EXPECT_TRUE(LearnerHeard<WelcomeLearner>("lola").empty());
@@ -206,18 +206,6 @@ TEST_F(LearningTest, ARunWhoseWeightsEveryWorkerRefusesFailsAndSaysWhy) {
   EXPECT_EQ(core->conservation_error(), 0);
   Says(kAnna, WeightsRefused{run, {1, 1}, "said again"});
   EXPECT_THAT(StatusOf(run).problem, HasSubstr("other families"));
-}
-
-TEST_F(LearningTest, WhyAWorkerOfRelease01RefusesShardsIsToldWithTheRun) {
-  Work();
-  RegisterWorker earlier = core->workers().all().at(kAnna).offer;
-  earlier.protocol_version = earlier.newest_protocol = 1;
-  Says(kAnna, earlier);
-  WeightsAnnouncement shards = Weights(run, {1, 1});
-  shards.files = {{"model-00001-of-00001.safetensors", shards.size_bytes}};
-  LearnerSays("lena", shards);
-  Says(kAnna, WeightsRefused{run, {1, 1}, "no safetensors"});
-  EXPECT_THAT(StatusOf(run).problem, HasSubstr("--weights-shard-kib"));
 }
 
 // Redis still has the stream of a learner that the backup does not know, and workers its weights.
@@ -540,16 +528,9 @@ TEST_F(LearningTest, ARunThatTheLearnerRefusesFailsAtOnceAndItsWorkIsCalledBack)
   EXPECT_THAT(StatusOf(run).problem, HasSubstr("no family fits"));
 }
 
-TEST_F(LearningTest, ALearnerOfRelease01ReadsWholeTurnsAndAnotherAsksForSteps) {
+TEST_F(LearningTest, ALearnerAsksForSteps) {
   Work();
-  RegisterLearner earlier;
-  earlier.protocol_version = 1;
-  earlier.newest_protocol = 0;
-  Done<OpenStream>();
-  LearnerJoins("lola", earlier);
-  EXPECT_TRUE(Done<OpenStream>().at(0).in_turns);
   LearnerJoins("liz");
-  EXPECT_FALSE(Done<OpenStream>().at(0).in_turns);
   LearnerSays("liz", AskSteps{{run, GroupId(0), 1}, 0});
   const auto read = Done<ReadSteps>();
   ASSERT_EQ(read.size(), 1u);

@@ -1,5 +1,4 @@
 // Stories of restarts, and of workers that the last release left.
-#include "common/model/earlier_release.h"
 #include "coordinator/core/testing_story.h"
 
 namespace warpsmith {
@@ -141,7 +140,7 @@ TEST_F(CoordinatorTest, AnAdoptedLeaseCountsAtItsOwnLane) {
   facts.kind = DeviceKind::kHost;
   offer.devices = {facts, facts};
   offer.policies = {"random"};
-  offer.capacity = 2;
+  offer.credits = 2;
   Says(kAnna, offer);
   Submit(RandomSpec());
   const auto jobs = Heard<AssignJob>(kAnna);
@@ -200,68 +199,6 @@ TEST_F(CoordinatorTest, ALeaseAdoptedByTheFirstIsNotAdoptedByASecond) {
   Registers(kAnna, 1, {{job.job, job.fence}});
   Registers(kBert, 1, {{job.job, job.fence}});
   EXPECT_TRUE(Heard<WelcomeWorker>(kBert).at(0).adopted.empty());
-}
-
-// ---- the release before
-
-RegisterWorker OfRelease01() {
-  DeviceFacts facts;
-  facts.kind = DeviceKind::kHost;
-  RegisterWorker offer;
-  offer.devices = {facts};
-  offer.policies = {"random"};
-  offer.protocol_version = 1;
-  offer.newest_protocol = 0;
-  offer.capacity = 1;
-  return offer;
-}
-
-TEST_F(CoordinatorTest, AWorkerOfRelease01GetsAndGivesWholeEpisodes) {
-  Says(kAnna, OfRelease01());
-  const RunId run = Submit(Episodes(1));
-  const AssignJob job = Assigned(kAnna);
-  EXPECT_EQ(job.task, 0u);
-  const auto& rollout = std::get<RolloutJob>(job.body);
-  EXPECT_EQ(rollout.episodes, (std::vector<uint32_t>{0}));
-  EXPECT_FALSE(rollout.task.host_cases.empty());
-  Trajectory whole{.id = {rollout.run, rollout.group, 0}, .task = rollout.task.id};
-  whole.steps = MakeTurns(rollout.task, 0, rollout.turns);
-  UseTurns(whole);
-  Says(kAnna, TrajectoryResult{job.job, job.fence, whole});
-  EXPECT_EQ(Heard<AckTrajectory>(kAnna).at(0).id, whole.id);
-  EXPECT_EQ(StatusOf(run).trajectories_accepted, 1);
-  EXPECT_EQ(StatusOf(run).finished_evaluations, 2);
-}
-
-TEST_F(CoordinatorTest, AWholeEpisodeUnderAnOldFenceIsNotAcknowledgedAndCountsUnderTheNew) {
-  Says(kAnna, OfRelease01());
-  const RunId run = Submit(Episodes(1));
-  const AssignJob old = Assigned(kAnna);
-  const auto& rollout = std::get<RolloutJob>(old.body);
-  Trajectory whole{.id = {rollout.run, rollout.group, 0}, .task = rollout.task.id};
-  whole.steps = MakeTurns(rollout.task, 0, 2);
-  UseTurns(whole);
-  Pass(settings.dead + seconds(1));  // it was cut off, dropped its job and kept its result
-  Says(kAnna, OfRelease01());
-  Says(kAnna, TrajectoryResult{old.job, old.fence, whole});
-  EXPECT_TRUE(Heard<AckTrajectory>(kAnna).empty()) << "it would forget it";
-  Pass(seconds(2));
-  const AssignJob again = Assigned(kAnna);
-  Says(kAnna, TrajectoryResult{again.job, again.fence, whole});
-  EXPECT_EQ(Heard<AckTrajectory>(kAnna).size(), 1u);
-  EXPECT_EQ(StatusOf(run).trajectories_accepted, 1);
-}
-
-TEST_F(CoordinatorTest, AnEpisodeThatHasStepsIsNotGivenToAWorkerThatWouldBeginItAnew) {
-  Registers(kBert);
-  Submit(Episodes(1));
-  const AssignJob job = Assigned(kBert);
-  Says(kBert, Turns(job, 1));
-  Says(kAnna, OfRelease01());
-  Says(kBert, JobFailed{job.job, job.fence, InfrastructureKind::kInternal, "a hiccup"});
-  Pass(seconds(2));
-  EXPECT_TRUE(Heard<AssignJob>(kAnna).empty());
-  EXPECT_EQ(Assigned(kBert).job, job.job);
 }
 
 }  // namespace

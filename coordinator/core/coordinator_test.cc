@@ -15,27 +15,15 @@ using testing::HasSubstr;
 
 // ---- workers and leases
 
-TEST_F(CoordinatorTest, AReleaseThatIsTwoApartIsRefusedWithWhatToDo) {
-  RegisterWorker offer;
-  offer.protocol_version = kNewestProtocol + 1;
-  offer.newest_protocol = kNewestProtocol + 2;
-  Says(kAnna, offer);
-  const auto refused = Heard<Refused>(kAnna);
-  ASSERT_EQ(refused.size(), 1u);
-  EXPECT_THAT(refused[0].why, HasSubstr("the worker " + std::to_string(kNewestProtocol + 1)));
-  EXPECT_THAT(refused[0].why, HasSubstr("one apart"));
-}
-
-TEST_F(CoordinatorTest, ReleasesThatAreOneApartSpeakWhatBothKnow) {
-  RegisterWorker offer;
-  offer.protocol_version = kNewestProtocol;  // the next release
-  offer.newest_protocol = kNewestProtocol + 1;
-  Says(kAnna, offer);
-  offer.protocol_version = kOldestProtocol;  // the one before, which named one number only
-  offer.newest_protocol = 0;
-  Says(kBert, offer);
-  EXPECT_EQ(Heard<WelcomeWorker>(kAnna).at(0).protocol, kNewestProtocol);
-  EXPECT_EQ(Heard<WelcomeWorker>(kBert).at(0).protocol, kOldestProtocol);
+TEST_F(CoordinatorTest, RefusesAWorkerOfAnotherProtocolAndNamesBothVersions) {
+  Says(kAnna, RegisterWorker{.protocol_version = 1});
+  Says(kBert, RegisterWorker{.protocol_version = 99});
+  EXPECT_THAT(Heard<Refused>(kAnna).at(0).why,
+              HasSubstr("the coordinator uses protocol 3 (release 0.8), but the worker uses "
+                        "protocol 2 or lower (release 0.7 or earlier): upgrade the worker"));
+  EXPECT_THAT(Heard<Refused>(kBert).at(0).why,
+              HasSubstr("protocol 99 (a later release): upgrade the coordinator"));
+  EXPECT_TRUE(core->workers().all().empty());
 }
 
 TEST_F(CoordinatorTest, AWorkerWithAKindOfDeviceOfALaterReleaseIsToldSo) {

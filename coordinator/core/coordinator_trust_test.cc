@@ -145,7 +145,7 @@ TEST_F(TrustTest, AServedModelsVersionsAreItsOwnTrainers) {
   offer.devices = {DeviceFacts{}};
   offer.devices[0].kind = DeviceKind::kHost;
   offer.policies = {"llm"};
-  offer.capacity = 1;
+  offer.credits = 1;
   Says(kAnna, offer);
   RunSpec served = GrammarSpec();
   served.policy = "llm";
@@ -158,7 +158,7 @@ TEST_F(TrustTest, ALanguageModelIsNotSampledBeforeItsLearnerHasPublishedIt) {
   LearnerJoins("lena");
   Says(kAnna,
        RegisterWorker{
-           .devices = {{.kind = DeviceKind::kHost}}, .policies = {"trained_llm"}, .capacity = 1});
+           .devices = {{.kind = DeviceKind::kHost}}, .policies = {"trained_llm"}, .credits = 1});
   RunSpec spec = GrammarSpec();
   spec.policy = "trained_llm";
   const RunId run = Submit(spec);

@@ -20,7 +20,7 @@ class PartTest : public testing::Test {
     registration.name = name;
     registration.devices = {DeviceFacts{.kind = DeviceKind::kHost}};
     registration.policies = {"random", "grammar"};
-    registration.capacity = capacity;
+    registration.credits = capacity;
     parts.worker_handler.On(now, offer);
     return *state.workers.Find(WorkerId(name));
   }
@@ -134,8 +134,6 @@ TEST_F(PartTest, PeerChecksRejectVersionsThatNoLearnerCanHave) {
   EXPECT_TRUE(parts.checks.CheckVersion(run, {.incarnation = 1, .step = 0}));
   EXPECT_FALSE(parts.checks.CheckVersion(run, {.incarnation = 2, .step = 0}));
   EXPECT_FALSE(parts.checks.CheckVersion(run, {.incarnation = 1, .step = 1}));
-  EXPECT_EQ(PeerChecks::CommonProtocol("worker", kOldestProtocol, 999).value(), kNewestProtocol);
-  EXPECT_FALSE(PeerChecks::CommonProtocol("worker", 999, 999));
 }
 
 TEST_F(PartTest, WaitReasonsNameTheMissingWorkerUntilOneRegisters) {

@@ -18,8 +18,8 @@ class DeviceModelPinsTest : public CoordinatorTest {
     Says(worker, RegisterWorker{.name = worker.value(),
                                 .devices = {Gpu(worker == kBert ? "A100" : "H200")},
                                 .policies = {"random"},
-                                .capacity = capacity,
-                                .held = std::move(held)});
+                                .held = std::move(held),
+                                .credits = capacity});
   }
   static DeviceFacts Gpu(const std::string& model) {
     return {.kind = DeviceKind::kCuda, .name = model};
@@ -66,8 +66,8 @@ TEST_F(DeviceModelPinsTest, EachModelEvaluatesItsOwnGroups) {
 }
 
 TEST_F(DeviceModelPinsTest, AWorkerWithTwoModelsKeepsAGroupOnOne) {
-  Says(kAnna, RegisterWorker{
-                  .devices = {Gpu("H200"), Gpu("A100")}, .policies = {"random"}, .capacity = 8});
+  Says(kAnna,
+       RegisterWorker{.devices = {Gpu("H200"), Gpu("A100")}, .policies = {"random"}, .credits = 8});
   Submit(Episodes(8));
   const auto jobs = Heard<AssignJob>(kAnna);
   ASSERT_THAT(jobs, SizeIs(8));

@@ -9,7 +9,6 @@
 #include "common/base/check.h"
 #include "common/model/baselines.h"
 #include "common/model/device_kind.h"
-#include "common/model/earlier_release.h"
 
 namespace warpsmith {
 namespace {
@@ -234,7 +233,6 @@ void Dispatcher::SendGrant(TimePoint now, const GrantStored& grant) {
   } else {
     assign.body = BodyOf(job, *job.evaluation());
   }
-  if (IsRelease01(worker->protocol)) SayAsRelease01(assign, job.task->task);
   outbox_.Emit(SendWorker{worker->id, std::move(assign)});
 }
 
@@ -259,7 +257,6 @@ EpisodeJob Dispatcher::BodyOf(const Job& job, const EpisodePlan& plan) const {
   body.slack_steps = run.SlackSteps(plan.id.group);
   body.done = job.done;
   body.baselines = BaselinesOfGroup(run.spec(), plan.id.group);
-  body.compile_baseline = std::ranges::count(body.baselines, kCompileBaseline) > 0;
   body.demonstration = run.DemonstrationOf(plan);
   if (!body.demonstration.empty())
     body.turns = std::min(body.turns, static_cast<int32_t>(body.demonstration.size()));

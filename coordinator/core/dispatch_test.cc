@@ -12,7 +12,7 @@ class DispatchTest : public CoordinatorTest {
     Ask(SubmitEvaluation{std::to_string(number), std::move(body), "auto", {}});
   }
   void RegistersWith(const WorkerId& worker, size_t devices) {
-    RegisterWorker offer{.name = worker.value(), .capacity = 32};
+    RegisterWorker offer{.name = worker.value(), .credits = 32};
     offer.devices.assign(devices, DeviceFacts{.kind = DeviceKind::kHost});
     for (size_t i = 0; i < devices; ++i) offer.devices[i].uuid = offer.name + std::to_string(i);
     Do(WorkerSaid{worker, offer});

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "common/model/earlier_release.h"
-
 namespace warpsmith {
 namespace {
 
@@ -80,8 +78,6 @@ std::optional<DeviceKind> Eligibility::KindFor(const Needs& needs, const Worker&
 bool Eligibility::FreshEnough(TimePoint now, const Worker& worker, const TrainingRun& run) const {
   const PolicyVersion& required = run.line.required();
   if (worker.Refuses(run.id(), required)) return false;
-  // Later releases refuse a formula that they cannot read, but release 0.1 would never see it.
-  if (IsRelease01(worker.protocol) && !run.spec().reward_formula.empty()) return false;
   if (const auto hold = worker.held.find(run.id());
       hold != worker.held.end() && now < hold->second.until)
     return false;
@@ -112,11 +108,7 @@ bool Eligibility::FreshEnough(TimePoint now, const Worker& worker, const Trainin
 
 bool Eligibility::MayTry(TimePoint now, const Worker& worker, const Job& job,
                          DeviceKind kind) const {
-  // Release 0.1 begins episodes only from their start.
-  const auto can_begin = [&](const Worker& one) {
-    return !IsRelease01(one.protocol) || job.done.steps == 0;
-  };
-  if (!can_begin(worker) || (job.suspect() && HoldsSuspect(worker))) return false;
+  if (job.suspect() && HoldsSuspect(worker)) return false;
   if (!job.avoid.contains(worker.id)) return true;
   // Better elsewhere; here again only when there is no elsewhere.
   const TrainingRun* run = job.episode() ? &state_.runs.at(job.episode()->id.run) : nullptr;
@@ -126,7 +118,7 @@ bool Eligibility::MayTry(TimePoint now, const Worker& worker, const Job& job,
         const auto& [id, other] = entry;
         const bool able = run == nullptr || (other.Can(run->spec().policy) &&
                                              !other.Refuses(run->id(), run->line.required()));
-        return able && can_begin(other) && !job.avoid.contains(id) && !other.leaving &&
+        return able && !job.avoid.contains(id) && !other.leaving &&
                !state_.workers.torpid(other, now) && other.Has(wish);
       });
 }

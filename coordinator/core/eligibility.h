@@ -28,7 +28,7 @@ class Eligibility {
                                    DeviceKind kind) const;
   // Returns how many workers could serve the run, and how many of them refuse it or its weights.
   std::pair<size_t, size_t> Refusals(const TrainingRun& run) const;
-  // A single refusal may come from a worker of another release. The run fails only if all refuse.
+  // A single refusal may come from one worker's setup. The run fails only if all refuse.
   bool AllRefuse(const TrainingRun& run) const;
   bool TrainedToTheEnd(TimePoint now, const TrainingRun& run) const;
 

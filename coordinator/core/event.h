@@ -134,7 +134,6 @@ struct OpenStream {
   std::string stream;
   uint64_t base = 0;
   uint64_t end = 0;
-  bool in_turns = false;  // for a learner of release 0.1
 };
 // Everything below `end` is stored and may be published.
 struct ExtendStream {

@@ -2,7 +2,6 @@
 // they lose what they are given (cordons.h).
 #include "coordinator/core/fleet_control.h"
 
-#include "common/model/earlier_release.h"
 #include "common/model/outcome.h"
 #include "coordinator/core/request_failures.h"
 
@@ -26,13 +25,12 @@ std::optional<ClientReply> FleetControl::AnswerTo(TimePoint now, const ClientAsk
   return StatusOf(now, worker);
 }
 
-// With each of its registrations and heartbeats, until it says that it knows. Release 0.1 cannot be
-// asked: it gets nothing more, and ends what it has.
+// With each of its registrations and heartbeats, until it says that it knows.
 void FleetControl::TellToLeave(Worker& worker) {
   const Leave* leave = drains_.Find(worker.id);
   if (leave == nullptr) return;
   worker.leaving = true;
-  if (!IsRelease01(worker.protocol)) outbox_.Emit(SendWorker{worker.id, *leave});
+  outbox_.Emit(SendWorker{worker.id, *leave});
 }
 
 std::optional<ClientReply> FleetControl::AnswerTo(TimePoint now, const ClientAsked&,

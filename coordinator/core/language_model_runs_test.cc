@@ -12,7 +12,7 @@ class LanguageModelRuns : public CoordinatorTest {
     LearnerJoins("lena");
     Says(kAnna, RegisterWorker{.devices = {{.kind = DeviceKind::kHost}},
                                .policies = {"llm", "trained_llm"},
-                               .capacity = 1});
+                               .credits = 1});
   }
   static RunSpec Stage(RunId after = {}) {
     RunSpec spec = GrammarSpec();
@@ -102,7 +102,6 @@ TEST_F(LanguageModelRuns, AnEpisodeCarriesItsDemonstrationAndTheHistoryOnlyTheSe
   const auto episode = std::get<EpisodeJob>(Assigned(kAnna).body);
   EXPECT_THAT(episode.demonstration, testing::ElementsAre("kernel"));
   EXPECT_EQ(episode.turns, 1);
-  EXPECT_TRUE(episode.compile_baseline);
   EXPECT_EQ(episode.baselines, spec.baselines);
   Do(ClientAsked{ClientId("client"), {++calls, GetHistory{run}}});
   const RunSpec shown =
@@ -114,8 +113,8 @@ TEST_F(LanguageModelRuns, AnEpisodeCarriesItsDemonstrationAndTheHistoryOnlyTheSe
 TEST_F(LanguageModelRuns, AFailedUpdateHoldsTheRunWithoutSpendingItsBudget) {
   settings.group_deadline = seconds(20);
   Restart();
-  Says(kAnna, RegisterWorker{
-                  .devices = {{.kind = DeviceKind::kHost}}, .policies = {"llm"}, .capacity = 1});
+  Says(kAnna,
+       RegisterWorker{.devices = {{.kind = DeviceKind::kHost}}, .policies = {"llm"}, .credits = 1});
   RunSpec spec = Episodes(2);
   spec.policy = "llm";
   const RunId run = Submit(spec);
@@ -170,20 +169,6 @@ TEST_F(LanguageModelRuns, AnEpisodeCarriesTheFormulaAndAnotherRewardIsRefused) {
   Finishes(kAnna, job, {1, 0});  // It reports the hybrid reward.
   EXPECT_THAT(Heard<CancelJob>(kAnna).at(0).why, testing::HasSubstr("earns 10"));
   EXPECT_EQ(StatusOf(run).finished_evaluations, 0);
-}
-
-TEST_F(LanguageModelRuns, ARunWithAFormulaFailsIfEveryWorkerIsOfAnEarlierRelease) {
-  RunSpec spec = Episodes(2);
-  spec.policy = "llm";
-  spec.reward_formula = "2 * speedup";
-  const RunId run = Submit(spec);
-  const AssignJob job = Assigned(kAnna);
-  Says(kAnna, JobFailed{.job = job.job,
-                        .fence = job.fence,
-                        .detail = "episode_job.reward (value 32769) is of a later release; bring "
-                                  "this program to that release"});
-  EXPECT_EQ(StatusOf(run).state, RunState::kFailed);
-  EXPECT_THAT(StatusOf(run).problem, testing::HasSubstr("upgrade the workers"));
 }
 
 }  // namespace

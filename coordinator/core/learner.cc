@@ -64,11 +64,6 @@ RegisterLearner LearnerSession::TakeOver(const std::string& peer, TimePoint now)
 void LearnerSession::Readmit(TimePoint now, const RegisterLearner& registration) {
   registered_ = true;
   Heard(now);
-  protocol_ = std::min(std::max(registration.protocol_version, registration.newest_protocol),
-                       kNewestProtocol);
-  fetches_task_packs_ = registration.fetches_task_packs;
-  validates_ = registration.validates;
-  transfers_files_ = registration.transfers_files;
   awaits_groups_ = registration.awaits_groups;
   directory_ = registration.directory;
   // It may have missed what it was told; what it said stays true.

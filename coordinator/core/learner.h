@@ -62,11 +62,7 @@ class LearnerSession {
   const std::string& peer() const { return peer_; }
   uint64_t incarnation() const { return incarnation_; }
   uint64_t last_incarnation() const { return last_incarnation_; }  // ever given
-  uint32_t protocol() const { return protocol_; }                  // that both speak
-  bool fetches_task_packs() const { return fetches_task_packs_; }
-  bool validates() const { return validates_; }
   bool awaits_groups() const { return awaits_groups_; }
-  bool transfers_files() const { return transfers_files_; }
   // Where it keeps checkpoints; empty: not said.
   const std::string& directory() const { return directory_; }
 
@@ -100,10 +96,6 @@ class LearnerSession {
   bool registered_ = false;
   bool gone_ = false;                         // and not heard since
   std::map<std::string, TimePoint> waiting_;  // others: when each first asked
-  uint32_t protocol_ = kNewestProtocol;
-  bool fetches_task_packs_ = false;
-  bool validates_ = false;
-  bool transfers_files_ = false;
   bool awaits_groups_ = false;
   std::string directory_;
   TimePoint heard_{};

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "common/model/protocol.h"
 #include "coordinator/core/request_failures.h"
 #include "coordinator/core/task_pack_cache.h"
 
@@ -117,10 +118,6 @@ std::optional<ClientReply> LearnerHandler::Relay(TimePoint now, const ClientAske
   if (!state_.learner.alive(now))
     return FailureReply(
         {ErrorCode::kUnavailable, "no learner is running; check `warpsmith status`"});
-  if (!state_.learner.transfers_files())
-    return FailureReply({ErrorCode::kInvalidInput,
-                         "the learner does not transfer files: upgrade it to the coordinator's "
-                         "release"});
   outbox_.Emit(
       SendLearner{state_.learner.peer(),
                   RelayedRequest{asked.client.value(), asked.call.id, std::move(request)}});
@@ -147,9 +144,8 @@ void LearnerHandler::On(TimePoint, LearnerGone& event) {
 
 void LearnerHandler::OnRegisterLearner(TimePoint now, const std::string& peer,
                                        RegisterLearner message) {
-  const auto protocol =
-      PeerChecks::CommonProtocol("learner", message.protocol_version, message.newest_protocol);
-  if (!protocol) {
+  if (const Status protocol = CheckProtocol("coordinator", "learner", message.protocol_version);
+      !protocol) {
     outbox_.Warn("learner_refused", {{"peer", peer}, {"why", protocol.error().message}});
     outbox_.Emit(SendLearner{peer, Refused{protocol.error().message}});
     return;
@@ -170,10 +166,10 @@ void LearnerHandler::OnRegisterLearner(TimePoint now, const std::string& peer,
     outbox_.Say("learner_registered",
                 {{"peer", peer}, {"incarnation", std::to_string(registered.incarnation)}});
   }
-  outbox_.Durably(
-      SendLearner{peer, WelcomeLearner{state_.epoch, state_.learner.IncarnationOf(peer),
-                                       state_.settings.heartbeat, state_.settings.redis, *protocol,
-                                       true, true, state_.cluster, state_.lost.learner}});
+  outbox_.Durably(SendLearner{
+      peer,
+      WelcomeLearner{state_.epoch, state_.learner.IncarnationOf(peer), state_.settings.heartbeat,
+                     state_.settings.redis, true, true, state_.cluster, state_.lost.learner}});
   for (const LearnerRunState& state : message.runs) {
     const TrainingRun* run = state_.FindRun(state.run);
     if (run == nullptr || !run->live()) outbox_.Durably(SendLearner{peer, ForgetRun{state.run}});

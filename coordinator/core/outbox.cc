@@ -4,7 +4,6 @@
 #include <iterator>
 
 #include "common/base/check.h"
-#include "common/model/earlier_release.h"
 
 namespace warpsmith {
 
@@ -22,7 +21,7 @@ bool Outbox::Defers() {
 // Results of a list that follow each other and go into one batch are acknowledged by one message.
 bool Outbox::JoinsTheLast(const Worker& worker, const AckEvaluation& ack) {
   const auto place = last_ack_.find(ack.job);
-  if (place == last_ack_.end() || IsRelease01(worker.protocol)) return false;
+  if (place == last_ack_.end()) return false;
   auto* send = std::get_if<SendWorker>(std::get_if<Effect>(&after_.at(place->second)));
   auto* last =
       send && send->worker == worker.id ? std::get_if<AckEvaluation>(&send->message) : nullptr;

@@ -16,17 +16,6 @@ constexpr uint64_t kMostLearnersAhead = 1'000'000;
 
 }  // namespace
 
-Result<uint32_t> PeerChecks::CommonProtocol(const char* peer, uint32_t oldest, uint32_t newest) {
-  newest = std::max(newest, oldest);
-  if (newest >= kOldestProtocol && oldest <= kNewestProtocol)
-    return std::min(newest, kNewestProtocol);
-  return Fail(ErrorCode::kInvalidInput,
-              "this coordinator supports protocols " + std::to_string(kOldestProtocol) + " to " +
-                  std::to_string(kNewestProtocol) + ", the " + peer + " " + std::to_string(oldest) +
-                  " to " + std::to_string(newest) +
-                  ": only releases that are at most one apart are compatible");
-}
-
 Status PeerChecks::CheckVersion(const TrainingRun& run, const PolicyVersion& version) const {
   const bool can_be = version.step <= run.most_steps();
   if (can_be && version.incarnation <= state_.learner.last_incarnation()) return {};

@@ -13,9 +13,6 @@ class PeerChecks {
  public:
   explicit PeerChecks(const ClusterState& state) : state_(state) {}
 
-  // Returns the newest protocol that both sides support. The error names the compatible releases.
-  [[nodiscard]] static Result<uint32_t> CommonProtocol(const char* peer, uint32_t oldest,
-                                                       uint32_t newest);
   [[nodiscard]] Status CheckVersion(const TrainingRun& run, const PolicyVersion& version) const;
   [[nodiscard]] Status CheckWeights(const TrainingRun& run, const PolicyVersion& version) const;
   [[nodiscard]] Status CheckRegistration(const RegisterLearner& message) const;

@@ -110,10 +110,8 @@ TEST_F(RequiredParts, AFailureBesideAVerdictKeepsItsCauseAndCordonsNothing) {
 TEST_F(CoordinatorTest, RelaysATransferToTheLearnerAndItsReplyToTheClient) {
   const AskLearner request{ReadExport{.key = "k", .offset = 7}};
   EXPECT_EQ(std::get<RequestFailed>(Ask(request)).code, ToString(ErrorCode::kUnavailable));
-  LearnerJoins("earlier");
-  EXPECT_THAT(std::get<RequestFailed>(Ask(request)).why, testing::HasSubstr("upgrade it"));
 
-  LearnerJoins("current", {.transfers_files = true});
+  LearnerJoins("current");
   Do(ClientAsked{ClientId("laptop"), {41, request}});
   EXPECT_THAT(LearnerHeard<RelayedRequest>("current"),
               testing::ElementsAre(RelayedRequest{"laptop", 41, request.request}));

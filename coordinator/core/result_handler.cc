@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "common/model/discards.h"
-#include "common/model/earlier_release.h"
 #include "common/model/outcome.h"
 #include "common/model/plausible.h"
 #include "common/model/unsupported.h"
@@ -23,17 +22,6 @@ std::string WhyBadTask(const Outcome& outcome) {
 
 void ResultHandler::OnWorker(TimePoint now, Worker& worker, StepsDone& message) {
   if (const auto ack = Take(now, worker, message)) outbox_.Acknowledge(worker.id, *ack);
-}
-
-// Release 0.1 sends an episode whole, and again until it is acknowledged: under the fence of its
-// next lease, where the one that it had is gone.
-void ResultHandler::OnWorker(TimePoint now, Worker& worker, TrajectoryResult& message) {
-  const AckTrajectory ack{message.trajectory.id};
-  UseSteps(message.trajectory);
-  StepsDone steps{message.job, message.fence,
-                  0,           std::move(message.trajectory.steps),
-                  true,        message.trajectory.finished_at_ms};
-  if (Take(now, worker, steps)) outbox_.Acknowledge(worker.id, ack);
 }
 
 void ResultHandler::OnWorker(TimePoint now, Worker& worker, EvaluationResult& message) {

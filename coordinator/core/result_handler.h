@@ -25,7 +25,6 @@ class ResultHandler {
         lifecycle_(lifecycle) {}
 
   void OnWorker(TimePoint now, Worker& worker, StepsDone& message);
-  void OnWorker(TimePoint now, Worker& worker, TrajectoryResult& message);
   void OnWorker(TimePoint now, Worker& worker, EvaluationResult& message);
   // Logs and counts an implausible message.
   void Refuse(Worker& worker, const std::string& why);

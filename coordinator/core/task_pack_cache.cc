@@ -112,17 +112,4 @@ TaskPacksPage PageOfPacks(const RunPacks& packs, const AskTaskPacks& ask) {
   return page;
 }
 
-std::optional<RunSpec> UnpackedSpec(RunSpec spec, const RunPacks& packs) {
-  if (packs.all.empty()) return spec;
-  if (packs.unpacked_bytes() + WeightOf(spec) > kMaxUnpackedSpecBytes) return std::nullopt;
-  for (const auto& indexed : packs.all) {
-    Result<Suite> suite = indexed->open(indexed->pack);
-    const bool appended = suite.has_value() && AppendPackedTasks(std::move(*suite), spec);
-    CHECK(appended, "a run's packs were checked at its submission");
-  }
-  spec.task_packs.clear();
-  spec.packed_tasks = 0;
-  return spec;
-}
-
 }  // namespace warpsmith

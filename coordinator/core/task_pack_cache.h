@@ -60,8 +60,4 @@ class TaskPackCache {
 // Returns the page that a learner asks for. It is empty beyond the last pack.
 [[nodiscard]] TaskPacksPage PageOfPacks(const RunPacks& packs, const AskTaskPacks& ask);
 
-// Returns the spec with its tasks, for a learner of an earlier release. Returns nothing if it would
-// not fit into a message.
-[[nodiscard]] std::optional<RunSpec> UnpackedSpec(RunSpec spec, const RunPacks& packs);
-
 }  // namespace warpsmith

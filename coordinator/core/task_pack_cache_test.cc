@@ -125,30 +125,14 @@ TEST_F(PackedRunTest, RemembersWhichLintEachPackHasPassed) {
   EXPECT_FALSE(Linted({"abc", "de"}, "0.3 host"));
 }
 
-TEST_F(PackedRunTest, ALearnerFetchesThePacksAndAnEarlierOneGetsTheTasks) {
+TEST_F(PackedRunTest, ALearnerFetchesThePacks) {
   const RunSpec spec = WithPacks(GrammarSpec(), {"abc", "de"});
   const RunId run = Submit(spec);
-  LearnerJoins("earlier");
-  const RunSpec unpacked = LearnerHeard<TrainRun>("earlier").at(0).spec;
-  EXPECT_EQ(AllTasks(unpacked).size(), 5U);
-  EXPECT_EQ(TaskCount(unpacked), 5U);
-  LearnerJoins("current", {.fetches_task_packs = true});
+  LearnerJoins("current");
   EXPECT_EQ(LearnerHeard<TrainRun>("current").at(0).spec, spec);
   LearnerSays("current", AskTaskPacks{run, 1});
   EXPECT_THAT(LearnerHeard<TaskPacksPage>("current").at(0).packs,
               testing::ElementsAre(LetterPack("de")));
-}
-
-TEST_F(PackedRunTest, ARunThatIsTooLargeForAnEarlierLearnerWaitsForAnUpgrade) {
-  for (const char* letter : {"x", "y"})
-    Ask(PutTaskPacks{{{letter, kMaxPackBytesOfRequest, letter}}});
-  const RunId run = Submit(WithPacks(GrammarSpec(), {"x", "y"}));
-  LearnerJoins("earlier");
-  EXPECT_TRUE(LearnerHeard<TrainRun>("earlier").empty());
-  EXPECT_THAT(StatusOf(run).waits, testing::Contains(testing::Field(
-                                       &Wait::why, testing::HasSubstr("upgrade the learner"))));
-  LearnerJoins("current", {.fetches_task_packs = true});
-  EXPECT_EQ(LearnerHeard<TrainRun>("current").size(), 1U);
 }
 
 TEST_F(PackedRunTest, ARestartKeepsTheLearningProgress) {

@@ -51,7 +51,7 @@ class TenantScope : public CoordinatorTest {
     Finishes(kAnna, Assigned(kAnna));
     last_job = std::get<JobAccepted>(AskAs("secret", SecretJob("key"))).job;
     AskAs("secret", PutScore{{.name = "score", .source = "secret"}});
-    LearnerJoins("learner", {.transfers_files = true});
+    LearnerJoins("learner");
   }
   // Returns the stored state without what an outsider may add for itself.
   Json SecretView() {

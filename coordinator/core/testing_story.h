@@ -101,7 +101,7 @@ class CoordinatorTest : public testing::Test {
     facts.kind = DeviceKind::kHost;
     offer.devices = {facts};
     offer.policies = {"random", "grammar"};
-    offer.capacity = capacity;
+    offer.credits = capacity;
     offer.held = std::move(held);
     Do(WorkerSaid{worker, offer});
   }

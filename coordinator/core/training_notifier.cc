@@ -1,8 +1,5 @@
 #include "coordinator/core/training_notifier.h"
 
-#include "common/model/earlier_release.h"
-#include "coordinator/core/task_pack_cache.h"
-
 namespace warpsmith {
 
 void TrainingNotifier::AnnounceTo(TimePoint now, Worker& worker, RunId run) {
@@ -22,8 +19,7 @@ std::string TrainingNotifier::StreamOf(RunId run) const {
 }
 
 void TrainingNotifier::OpenStreamOf(const TrainingRun& run) {
-  outbox_.Durably(OpenStream{run.id(), StreamOf(run.id()), run.ledger.base(), run.ledger.end(),
-                             IsRelease01(state_.learner.protocol())});
+  outbox_.Durably(OpenStream{run.id(), StreamOf(run.id()), run.ledger.base(), run.ledger.end()});
 }
 
 bool TrainingNotifier::AwaitsGroupsOf(TimePoint now, const TrainingRun& run) const {
@@ -82,21 +78,9 @@ void TrainingNotifier::TellLearner(TimePoint now, TrainingRun& run) {
   if (!train && !close) return;
   talk.told = now;
   if (!state_.learner.alive(now)) return;
-  if (run.spec().validation && !state_.learner.validates()) {
-    talk.waits = "its release does not support validation; upgrade the learner";
-    return;
-  }
-  if (train) {
-    auto spec =
-        state_.learner.fetches_task_packs() ? run.spec() : UnpackedSpec(run.spec(), run.packs());
-    if (!spec) {
-      talk.waits = "its release cannot receive " + std::to_string(TaskCount(run.spec())) +
-                   " tasks; upgrade the learner";
-      return;
-    }
-    outbox_.Durably(SendLearner{state_.learner.peer(),
-                                TrainRun{run.id(), std::move(*spec), StreamOf(run.id())}});
-  }
+  if (train)
+    outbox_.Durably(
+        SendLearner{state_.learner.peer(), TrainRun{run.id(), run.spec(), StreamOf(run.id())}});
   if (close)
     outbox_.Durably(SendLearner{state_.learner.peer(), CloseRun{run.id(), run.ledger.end()}});
 }

@@ -121,7 +121,7 @@ TEST_F(Rounds, ARestartedLearnerGetsTheSameVerdictUnlessItHasLostTheWeights) {
 
 class ValidatingCoordinator : public CoordinatorTest {
  protected:
-  ValidatingCoordinator() { LearnerJoins("lena", {.validates = true}); }
+  ValidatingCoordinator() { LearnerJoins("lena"); }
   void AsksForRound(RunId run, PolicyVersion version) {
     LearnerSays(learner, Weights(run, version));
     LearnerSays(learner, ValidateWeights{run, version});
@@ -202,7 +202,7 @@ TEST_F(ValidatingCoordinator, OnlyValidationEpisodesTimeTheBaselinesOfValidation
     std::vector<std::string> expected = {"max-autotune"};
     if (validates) expected.emplace_back("compile");
     EXPECT_EQ(body.baselines, expected);
-    EXPECT_EQ(body.compile_baseline, validates);
+    EXPECT_EQ(std::ranges::count(body.baselines, "compile"), validates ? 1 : 0);
     Finishes(kAnna, job, {1, 0});
   }
 }
@@ -212,7 +212,7 @@ TEST_F(ValidatingCoordinator, ARoundIsAbandonedWithItsWeightsOrItsRun) {
   AsksForRound(run, {1, 0});
   Registers(kAnna);
   const AssignJob job = Assigned(kAnna);
-  LearnerJoins("lars", {.validates = true});
+  LearnerJoins("lars");
   EXPECT_EQ(Heard<CancelJob>(kAnna).at(0).job, job.job);
   EXPECT_FALSE(StatusOf(run).validation->running);
   AsksForRound(run, {2, 0});
@@ -243,13 +243,6 @@ TEST_F(ValidatingCoordinator, ARunThatReachesItsTokenLimitFinishesItsRound) {
   FinishesNext({1, 0});
   EXPECT_EQ(StatusOf(run).spent.tokens, 7);
   EXPECT_EQ(StatusOf(run).validation->latest->spent.tokens, 7);
-}
-
-TEST_F(ValidatingCoordinator, WaitsForALearnerThatSupportsValidation) {
-  LearnerJoins("earlier");
-  const RunId run = Submit(WithValidation(GrammarSpec(), 10));
-  EXPECT_TRUE(LearnerHeard<TrainRun>("earlier").empty());
-  EXPECT_THAT(StatusOf(run).problem, testing::HasSubstr("upgrade the learner"));
 }
 
 TEST_F(ValidatingCoordinator, RefusesRunsThatCannotValidateOrHaveNoBestStart) {

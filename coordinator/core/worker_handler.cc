@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <set>
 
-#include "common/model/earlier_release.h"
 #include "common/model/known.h"
+#include "common/model/protocol.h"
 #include "common/model/reply_time.h"
 #include "coordinator/core/archive.h"
 
@@ -58,16 +58,14 @@ void WorkerHandler::On(TimePoint now, GrantUnsent& event) {
   lifecycle_.HandBack(now, *state_.jobs.Find(event.job));
 }
 
-// Of a later release, and nothing that this one's peers must say.
 void WorkerHandler::OnWorker(TimePoint, Worker& worker, Unrecognized& message) {
   outbox_.Warn("message_unrecognized",
                {{"worker", worker.id.value()}, {"number", std::to_string(message.number)}});
 }
 
 void WorkerHandler::OnRegister(TimePoint now, const WorkerId& id, RegisterWorker offer) {
-  const auto protocol =
-      PeerChecks::CommonProtocol("worker", offer.protocol_version, offer.newest_protocol);
-  if (!protocol) {
+  if (const Status protocol = CheckProtocol("coordinator", "worker", offer.protocol_version);
+      !protocol) {
     outbox_.Warn("worker_refused",
                  {{"worker", id.value()}, {"name", offer.name}, {"why", protocol.error().message}});
     outbox_.Emit(SendWorker{id, Refused{protocol.error().message}});
@@ -79,15 +77,13 @@ void WorkerHandler::OnRegister(TimePoint now, const WorkerId& id, RegisterWorker
     return;
   }
   // At least one, or jobs that are better judged by this worker would wait for it for ever.
-  offer.capacity = std::clamp(offer.capacity, 1u, kMostCapacity);
-  offer.credits = std::min(offer.credits, kMostCapacity);
+  offer.credits = std::clamp(offer.credits, 1u, kMostCapacity);
   if (state_.workers.Find(id) == nullptr)
     outbox_.Say("worker_registered", {{"worker", id.value()}, {"name", offer.name}});
-  Worker& worker = state_.workers.Register(id, std::move(offer), *protocol, now);
+  Worker& worker = state_.workers.Register(id, std::move(offer), now);
   state_.vacancies.Sort(worker);
   if (!silence_due_) silence_due_ = now + state_.settings.dead;
-  WelcomeWorker welcome{
-      state_.epoch, state_.settings.heartbeat, state_.settings.lease, {}, *protocol};
+  WelcomeWorker welcome{state_.epoch, state_.settings.heartbeat, state_.settings.lease};
   welcome.cluster = state_.cluster;
   for (const HeldLease& held : worker.offer.held)
     if (auto adopted = Adopt(now, id, held)) welcome.adopted.push_back(*adopted);
@@ -208,10 +204,7 @@ void WorkerHandler::OnWorker(TimePoint now, Worker& worker, JobFailed& message) 
     hold = {message.detail, now + state_.settings.repeat};
     return lifecycle_.HandBack(now, job);
   }
-  // A worker of an earlier release reports a reward formula as an unknown value of this field.
-  const bool lacks_formulas = message.detail.find(".reward (value ") != std::string::npos;
-  if (lacks_formulas) message.detail = "reward formulas need a newer worker; upgrade the workers";
-  if ((message.policy_refuses || lacks_formulas) && job.episode() != nullptr) {
+  if (message.policy_refuses && job.episode() != nullptr) {
     TrainingRun& run = state_.runs.at(job.episode()->id.run);
     worker.cannot_write[run.id()] = message.detail;
     if (eligibility_.AllRefuse(run)) {
@@ -249,12 +242,6 @@ void WorkerHandler::OnWorker(TimePoint now, Worker& worker, WeightsRefused& mess
   const auto in_use = worker.in_use.find(id);
   if (in_use != worker.in_use.end() && in_use->second == message.version)
     worker.in_use.erase(in_use);
-  if (const auto* talk = state_.learner.FindTalk(id); IsRelease01(worker.protocol) &&
-                                                      talk != nullptr && talk->weights &&
-                                                      !talk->weights->files.empty())
-    message.why +=
-        "; release 0.1 does not support sharded weights: upgrade the worker, or raise "
-        "--weights-shard-kib of the learner";
   const auto known = worker.refused.find(id);
   const std::string version = ToString(message.version), why = message.why;
   if (known == worker.refused.end() || known->second.version < message.version) {

@@ -104,12 +104,10 @@ bool Worker::IsAnyOf(const std::function<bool(const std::string&)>& such) const 
   return false;
 }
 
-Worker& WorkerTable::Register(const WorkerId& id, RegisterWorker offer, uint32_t protocol,
-                              TimePoint now) {
+Worker& WorkerTable::Register(const WorkerId& id, RegisterWorker offer, TimePoint now) {
   Worker& worker = workers_[id];
   worker.id = id;
   worker.offer = std::move(offer);
-  worker.protocol = protocol;
   worker.Heard(now);
   return worker;
 }

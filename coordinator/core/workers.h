@@ -36,7 +36,6 @@ struct WeightsHold {
 struct Worker {
   WorkerId id;
   RegisterWorker offer;
-  uint32_t protocol = kNewestProtocol;  // that both speak
   TimePoint heard{};
   bool unreachable = false;  // since then a grant could not be sent to it
   bool leaving = false;      // it gets nothing more
@@ -65,7 +64,7 @@ struct Worker {
   // Jobs of a class that it may hold at once.
   size_t credits(Credit credit) const {
     if (credit == Credit::kUrgent) return offer.devices.size();
-    return offer.credits > 0 ? offer.credits : offer.capacity;
+    return offer.credits;
   }
   // What it needs for a task (reference, baselines, compiled kernels) is probably still there.
   bool IsWarm(uint64_t task) const;
@@ -98,7 +97,7 @@ class WorkerTable {
   WorkerTable(Duration torpid, Duration dead) : torpid_(torpid), dead_(dead) {}
 
   // A new one, or the same one again (its offer is renewed, what is known of its weights stays).
-  Worker& Register(const WorkerId& id, RegisterWorker offer, uint32_t protocol, TimePoint now);
+  Worker& Register(const WorkerId& id, RegisterWorker offer, TimePoint now);
   Worker* Find(const WorkerId& id);
   // By place or name, or how only one of them begins. kNotFound, kInvalidInput say which there are.
   Result<Worker*> Named(const std::string& name);

@@ -27,8 +27,7 @@ class WorkersTest : public testing::Test {
 };
 
 TEST_F(WorkersTest, SilenceMakesTorpidThenDead) {
-  const Worker& worker =
-      workers.Register(WorkerId("anna"), Offer({DeviceKind::kHost}), kNewestProtocol, now);
+  const Worker& worker = workers.Register(WorkerId("anna"), Offer({DeviceKind::kHost}), now);
   EXPECT_FALSE(workers.torpid(worker, now + seconds(5)));
   EXPECT_TRUE(workers.torpid(worker, now + seconds(6)));
   EXPECT_TRUE(workers.Dead(now + seconds(29)).empty());
@@ -37,10 +36,8 @@ TEST_F(WorkersTest, SilenceMakesTorpidThenDead) {
 }
 
 TEST_F(WorkersTest, RegisteringAgainKeepsWhatIsKnownOfItsWeights) {
-  workers.Register(WorkerId("anna"), Offer({DeviceKind::kHost}), kNewestProtocol, now)
-      .in_use[RunId(1)] = {1, 4};
-  const Worker& again =
-      workers.Register(WorkerId("anna"), Offer({DeviceKind::kHost}), kNewestProtocol, now);
+  workers.Register(WorkerId("anna"), Offer({DeviceKind::kHost}), now).in_use[RunId(1)] = {1, 4};
+  const Worker& again = workers.Register(WorkerId("anna"), Offer({DeviceKind::kHost}), now);
   EXPECT_EQ(again.in_use.at(RunId(1)), (PolicyVersion{1, 4}));
 }
 
@@ -59,10 +56,9 @@ TEST_F(WorkersTest, TheFirstKindThatSomeWorkerHasIsTaken) {
   std::vector<DeviceKind> kinds;
   for (const DeviceTraits& traits : AllDeviceTraits()) kinds.push_back(traits.kind);
   EXPECT_FALSE(workers.FirstKind("random", kinds).has_value());
-  workers.Register(WorkerId("a"), Offer({DeviceKind::kSimulated}), kNewestProtocol, now);
+  workers.Register(WorkerId("a"), Offer({DeviceKind::kSimulated}), now);
   EXPECT_EQ(workers.FirstKind("random", kinds), DeviceKind::kSimulated);
-  workers.Register(WorkerId("b"), Offer({DeviceKind::kHost, DeviceKind::kCuda}), kNewestProtocol,
-                   now);
+  workers.Register(WorkerId("b"), Offer({DeviceKind::kHost, DeviceKind::kCuda}), now);
   EXPECT_EQ(workers.FirstKind("random", kinds), DeviceKind::kCuda);
   EXPECT_EQ(workers.FirstKind("random", {DeviceKind::kHost}), DeviceKind::kHost);
   EXPECT_FALSE(workers.FirstKind("grammar", kinds).has_value());
@@ -70,8 +66,7 @@ TEST_F(WorkersTest, TheFirstKindThatSomeWorkerHasIsTaken) {
 
 TEST_F(WorkersTest, TheLaneWithTheFewestLeasesIsTaken) {
   const Worker& worker = workers.Register(
-      WorkerId("a"), Offer({DeviceKind::kHost, DeviceKind::kCuda, DeviceKind::kCuda}),
-      kNewestProtocol, now);
+      WorkerId("a"), Offer({DeviceKind::kHost, DeviceKind::kCuda, DeviceKind::kCuda}), now);
   EXPECT_EQ(worker.Device({.kind = DeviceKind::kCuda}, {{1, 1}}), 2);
   EXPECT_EQ(worker.Device({.kind = DeviceKind::kCuda}, {{1, 1}, {2, 1}}), 1);
   EXPECT_FALSE(worker.Device({.kind = DeviceKind::kSimulated}, {}).has_value());

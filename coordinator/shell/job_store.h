@@ -26,7 +26,6 @@ struct StreamPart {
   RunId run;
   uint64_t from = 0;
   size_t limit = 0;
-  bool in_turns = false;  // as release 0.1 reads them
 };
 // One of them: its place and the encoded Trajectory, whose steps are left out where they are large.
 // For one that is damaged there stands one without any steps, which its learner drops.

@@ -144,6 +144,22 @@ TEST_F(LoopTest, OnlyAnOperatorChangesTheWorkOfOthers) {
       << "without keys everybody is of this machine";
 }
 
+TEST_F(LoopTest, RefusesAClientOfAnotherProtocolAndLetsAGatewayRetry) {
+  for (const std::string author : {"", "a token"}) {
+    Comes("client", ClientCall{.id = 1,
+                               .request = SubmitRun{"key", RandomSpec()},
+                               .author = author,
+                               .protocol_version = 0});
+    Turn();
+    const auto failed =
+        std::get<RequestFailed>(std::get<ClientAnswer>(SentTo("client").back()).reply);
+    EXPECT_THAT(failed.why, HasSubstr("the coordinator uses protocol 3"));
+    EXPECT_THAT(failed.why, HasSubstr("uses protocol 2 or lower"));
+    EXPECT_EQ(failed.code,
+              ToString(author.empty() ? ErrorCode::kInvalidInput : ErrorCode::kUnavailable));
+  }
+}
+
 TEST_F(LoopTest, APeerOfAnotherReleaseIsAnsweredInAWayThatItsCodecExplains) {
   std::string foreign = Encode(ToCoordinator(ClientCall{1, GetCluster{}}));
   foreign[4] = 99;  // the format version

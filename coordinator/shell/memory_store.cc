@@ -1,6 +1,5 @@
 #include "coordinator/shell/memory_store.h"
 
-#include "common/model/earlier_release.h"
 #include "common/wire/codec.h"
 
 namespace warpsmith {
@@ -69,7 +68,6 @@ std::vector<StreamEntry> MemoryStore::ReadStream(const StreamPart& part) {
   std::lock_guard lock(mutex_);
   std::vector<StreamEntry> entries;
   for (TrajectoryAccepted& stored : image_.Stream(part.run, part.from, part.limit)) {
-    if (part.in_turns) UseTurns(stored.trajectory);
     entries.push_back({*stored.publish_seq, Encode(stored.trajectory)});
   }
   return entries;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/model/client_requests.h"
+#include "common/model/protocol.h"
 #include "common/runtime/log.h"
 #include "common/wire/codec.h"
 
@@ -153,6 +154,16 @@ void CoordinatorPort::Hear(Envelope& envelope) {
 }
 
 void CoordinatorPort::Hear(ClientAsked asked, const std::optional<PeerIdentity>& sender) {
+  // A gateway's HTTP clients retry after kUnavailable, so they outlast an upgrade.
+  const bool is_gateway = !asked.call.author.empty();
+  if (const Status same = CheckProtocol("coordinator", is_gateway ? "gateway" : "client",
+                                        asked.call.protocol_version);
+      !same) {
+    const ErrorCode code = is_gateway ? ErrorCode::kUnavailable : same.error().code;
+    (void)Deliver(asked.client.value(),
+                  ClientAnswer{asked.call.id, RequestFailed{ToString(code), same.error().message}});
+    return;
+  }
   const auto refuse = [&](const std::string& why) {
     const std::string& peer = asked.client.value();
     LogWarn("request_refused", {{"peer", peer}, {"role", ToString(sender->role)}});

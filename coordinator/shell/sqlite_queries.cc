@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <map>
 
-#include "common/model/earlier_release.h"
 #include "common/model/episode_reward.h"
 #include "common/model/outcome.h"
 #include "common/model/trajectory.h"
@@ -486,7 +485,7 @@ Result<std::vector<TurnScore>> ReadTurnScores(Database& db, uint64_t job) {
 
 // What goes into the stream, from the columns payload, checksum, run, job: an episode that is small
 // has its steps inside.
-Result<std::string> PayloadOf(Database& db, const Row& stored, bool in_turns) {
+Result<std::string> PayloadOf(Database& db, const Row& stored) {
   const uint64_t job = stored.Id(3);
   ASSIGN_OR_RETURN(Trajectory trajectory,
                    ReadPayload<Trajectory>(stored, "the trajectory of job " + stored.Text(3)));
@@ -499,7 +498,7 @@ Result<std::string> PayloadOf(Database& db, const Row& stored, bool in_turns) {
         return {};
       },
       job));
-  if (bytes > kInlineBytes && !in_turns) {
+  if (bytes > kInlineBytes) {
     // Dynamic sampling compares a group's rewards before the learner fetches any steps.
     Result<std::vector<TurnScore>> scores = ReadTurnScores(db, job);
     if (scores)
@@ -514,13 +513,12 @@ Result<std::string> PayloadOf(Database& db, const Row& stored, bool in_turns) {
     // that there is nothing, and goes on without.
     const bool lost = !step && (step.error().code == ErrorCode::kCorrupt ||
                                 step.error().code == ErrorCode::kNotFound);
-    if (lost && !in_turns) return stored.Text(0);
+    if (lost) return stored.Text(0);
     if (!step) return tl::unexpected(step.error());
     trajectory.steps.push_back(std::move(*step));
   }
   trajectory.left_out.reset();
   trajectory.left_out_reply_tokens = 0;
-  if (in_turns) UseTurns(trajectory);
   return Encode(trajectory);
 }
 
@@ -531,7 +529,7 @@ Result<std::vector<StreamEntry>> ReadStream(Database& db, const StreamPart& part
   size_t bytes = 0;
   const auto add = [&](const Row& row) -> Status {
     if (!entries.empty() && bytes > kPageBytes) return {};
-    Result<std::string> payload = PayloadOf(db, row, part.in_turns);
+    Result<std::string> payload = PayloadOf(db, row);
     if (!payload) {
       RETURN_IF_ERROR(UnlessBrokenOrPruned(tl::unexpected(payload.error())));
       payload = Encode(Trajectory{.id = {.run = part.run}});

@@ -95,9 +95,9 @@ class StoredRunsTest : public testing::Test {
     return AnswerQuery(*Connect(), {ClientId("c"), {1, std::move(request)}, {.run = kFirst}});
   }
   // For each place of the stream, whether a learner gets anything to train on.
-  std::vector<bool> Usable(bool in_turns) {
+  std::vector<bool> Usable() {
     std::vector<bool> usable;
-    const auto entries = ReadStream(*Connect(), {kFirst, 0, 10, in_turns});
+    const auto entries = ReadStream(*Connect(), {kFirst, 0, 10});
     for (const StreamEntry& entry : entries.value_or(std::vector<StreamEntry>())) {
       const Trajectory trajectory = *Decode<Trajectory>(entry.payload);
       usable.push_back(!trajectory.steps.empty() || !trajectory.turns.empty());
@@ -115,7 +115,7 @@ TEST_F(StoredRunsTest, ADamagedTrajectoryIsFoundAndHoldsUpNoStream) {
   PutRun(kFirst, 2);
   FlipABit("trajectories");
   EXPECT_THAT(Damage(), HasSubstr("trajectories of run 1"));
-  for (const bool in_turns : {false, true}) EXPECT_EQ(Usable(in_turns), (std::vector{false, true}));
+  EXPECT_EQ(Usable(), (std::vector{false, true}));
 }
 
 TEST_F(StoredRunsTest, AnEpisodeThatIsTooLargeForTheStreamStillHasItsScores) {
@@ -155,12 +155,6 @@ TEST_F(StoredRunsTest, ARunsStepsWithoutAGradientSurviveARestart) {
   StartAgreesWithTheModel();
 }
 
-TEST_F(StoredRunsTest, ADamagedStepHoldsUpNoLearnerOfRelease01) {
-  PutRun(kFirst, 2);
-  ASSERT_TRUE(Connect()->Execute("UPDATE records SET payload = '0' WHERE job = 1"));
-  EXPECT_EQ(Usable(true), (std::vector{false, true}));
-}
-
 TEST_F(StoredRunsTest, ADamagedCheckpointIsFoundAndHidesNoOther) {
   PutRun(kFirst, 2);
   FlipABit("checkpoints");
@@ -196,7 +190,7 @@ TEST_F(StoredRunsTest, RowsOfEarlierFormatsHaveNoChecksumAndMustStillBeRecords) 
   EXPECT_TRUE(Start());
   ASSERT_TRUE(Connect()->Execute("UPDATE trajectories SET payload = '0' WHERE job = 2"));
   EXPECT_THAT(Damage(), HasSubstr("trajectories of run 1"));
-  EXPECT_EQ(Usable(false), (std::vector{true, false}));
+  EXPECT_EQ(Usable(), (std::vector{true, false}));
 }
 
 TEST_F(StoredRunsTest, WhatARunHasDoneCostsAStartNothingOnceItHasEnded) {

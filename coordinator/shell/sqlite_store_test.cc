@@ -559,15 +559,13 @@ TEST_F(SqliteStoreTest, AStreamIsReadInOrderFromAnyPlace) {
   EXPECT_TRUE((*reader)->Read({RunId(9), 0, 2})->empty());
   const auto whole = Decode<Trajectory>(entries->at(0).payload);
   EXPECT_EQ(whole->steps, image.Steps({Id(0), 0}, 9).steps) << "small ones have their steps inside";
-  const auto turns = (*reader)->Read({RunId(1), 1, 1, true});
-  EXPECT_EQ(Decode<Trajectory>(turns->at(0).payload)->turns.size(), 2u);
 }
 
 TEST_F(SqliteStoreTest, ADamagedStepHoldsUpNoStream) {
   PutAnything();
   Number("UPDATE records SET payload = '0' WHERE job = 1 AND place = 0");
   const auto reader = *store->OpenReader();
-  const auto entries = reader->Read({RunId(1), 0, 10, false});
+  const auto entries = reader->Read({RunId(1), 0, 10});
   ASSERT_TRUE(entries) << entries.error().message;
   ASSERT_EQ(entries->size(), 2u);
   EXPECT_FALSE(Decode<Trajectory>((*entries)[0].payload)->left_out);

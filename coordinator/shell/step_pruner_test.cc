@@ -269,11 +269,9 @@ TEST_F(StepPrunerTest, NamesTheSettingWhenAPrunedEvaluationIsRequested) {
 // A learner that falls back to an older checkpoint reads consumed episodes again.
 TEST_F(StepPrunerTest, APrunedEpisodeDoesNotBlockTheStream) {
   Overflow();
-  for (const bool in_turns : {false, true}) {
-    const auto entries = ReadStream(*Connect(), {run_, 10, 4, in_turns});
-    ASSERT_TRUE(entries) << entries.error().message;
-    EXPECT_EQ(entries->size(), 4U);
-  }
+  const auto entries = ReadStream(*Connect(), {run_, 10, 4});
+  ASSERT_TRUE(entries) << entries.error().message;
+  EXPECT_EQ(entries->size(), 4U);
 }
 
 TEST_F(StepPrunerTest, StopsWhenNothingCanBePruned) {

@@ -92,7 +92,6 @@ void StreamPublisher::Apply(OpenStream& command) {
             .base = command.base,
             .end = command.end,
             .next = command.base,
-            .in_turns = command.in_turns,
             .moved = Now()};
 }
 
@@ -168,7 +167,7 @@ void StreamPublisher::BeginAgain(RunId run, Stream& stream, const Error& why) {
 
 std::vector<StreamEntry> StreamPublisher::ReadNext(RunId run, Stream& stream) {
   const size_t limit = std::min<uint64_t>(options_.batch, stream.end - stream.next);
-  auto entries = reader_->Read({run, stream.next, limit, stream.in_turns});
+  auto entries = reader_->Read({run, stream.next, limit});
   const bool said = std::exchange(stream.unread, !entries || entries->empty());
   if (!stream.unread) return *std::move(entries);
   if (!said)

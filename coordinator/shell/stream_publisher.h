@@ -58,7 +58,6 @@ class StreamPublisher {
     uint64_t end = 0;   // everything below is stored
     uint64_t next = 0;  // everything below was published
     uint64_t trimmed = 0;
-    bool in_turns = false;
     bool unread = false;  // the store failed at `next`, and that was said
     Time checked{};
     Time moved{};  // when `base` or `end` last changed

@@ -319,22 +319,17 @@ TEST_F(Gateway, WhatNobodyFollowsIsAnsweredOnceToWhomeverWantsAStream) {
   EXPECT_EQ(talk.asked.size(), 1u);
 }
 
-TEST_F(Gateway, OfAHistoryOnlyWhatWasAskedForIsTold) {
-  History history{.steps = {{}}};
-  for (const double reward : {1, 2, 3, 4}) history.evaluations.push_back({.reward = reward});
-  talk.coordinator = [&](const ClientRequest&) { return history; };
-  const auto told = [&](const std::string& query) {
-    const Json json = JsonOf(Ask("GET", "/v1/runs/3/history" + query));
-    std::vector<double> rewards;
-    for (const Json& point : json["evaluations"]) rewards.push_back(point["reward"]);
-    return std::pair(rewards, json["steps"].size());
+TEST_F(Gateway, PassesTheRangeOfAHistoryToTheCoordinator) {
+  talk.coordinator = [](const ClientRequest& request) {
+    const auto& ask = std::get<GetHistory>(request);
+    History history;
+    history.first = ask.first;
+    history.evaluations.resize(ask.count);
+    return history;
   };
-  using Told = std::pair<std::vector<double>, size_t>;
-  EXPECT_EQ(told("?first=1&count=2"), Told({2, 3}, 0)) << "release 0.1 answers with everything";
-  EXPECT_EQ(told("?first=4"), Told({}, 0));
-  EXPECT_EQ(told(""), Told({1, 2, 3, 4}, 1));
-  history.first = 5;
-  EXPECT_EQ(told("?first=5&count=4"), Told({1, 2, 3, 4}, 1)) << "this one has cut it already";
+  const Json page = JsonOf(Ask("GET", "/v1/runs/3/history?first=5&count=2"));
+  EXPECT_EQ(page["first"], 5);
+  EXPECT_EQ(page["evaluations"].size(), 2U);
 }
 
 TEST_F(Gateway, TheDescriptionNamesAllThatItRefersTo) {

@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "common/model/client_requests.h"
+#include "common/model/protocol.h"
 #include "common/model/transferred_files.h"
 #include "common/wire/codec.h"
 #include "common/wire/gateway_route.h"
@@ -41,6 +42,7 @@ Result<ExchangePtr> ForwardCall(const Call& call) {
   auto* sent = message ? std::get_if<ClientCall>(&*message) : nullptr;
   if (sent == nullptr)
     return Fail(ErrorCode::kInvalidInput, "the body is not an encoded call of a client");
+  RETURN_IF_ERROR(CheckProtocol("gateway", "client", sent->protocol_version));
   const Visitor& visitor = call.visitor;
   if (const AccessLevel needed = AccessFor(sent->request); visitor.access < needed)
     return Answered(Forbidden(needed, visitor));

@@ -98,26 +98,14 @@ Result<GetTrainingSamples> ReadTrainingSamplePage(const Call& call) {
   return request;
 }
 
-// A coordinator of 0.1 answers with all there is.
-History WhatWasAsked(const GetHistory& request, History history) {
-  auto& all = history.evaluations;
-  if (history.first < request.first) {
-    all.erase(all.begin(), all.begin() + std::min<uint64_t>(request.first, all.size()));
-    history.steps.clear();
-    history.first = request.first;
-  }
-  if (request.count > 0 && request.count < all.size()) all.resize(request.count);
-  return history;
-}
-
 Result<ExchangePtr> ShowHistory(const Call& call) {
   ASSIGN_OR_RETURN(GetHistory request, AboutRun<GetHistory>(call));
   ASSIGN_OR_RETURN(request.first, ReadNumber(call.query, "first", 0));
   ASSIGN_OR_RETURN(request.count, ReadNumber(call.query, "count", 0));
-  return AskOnce(request, [request](Result<ClientReply> answer) -> HttpReply {
+  return AskOnce(request, [](Result<ClientReply> answer) -> HttpReply {
     auto history = TakeAs<History>(answer);
     if (!history) return Problem(history.error());
-    return {.body = JsonLine(ToJson(WhatWasAsked(request, std::move(*history))))};
+    return {.body = JsonLine(ToJson(*history))};
   });
 }
 

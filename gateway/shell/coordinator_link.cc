@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/client/client.h"
+#include "common/model/protocol.h"
 #include "common/runtime/log.h"
 #include "common/wire/codec.h"
 #include "schema/coordinator.h"
@@ -114,7 +115,10 @@ void GatewayLink::Hear(const std::string& bytes) {
   const Question question = std::move(found->second);
   open_.erase(found);
   if (!question.talk) return;
-  if (const auto* failed = std::get_if<RequestFailed>(&answer->reply))
+  // HTTP clients retry an unavailable gateway, so they outlast an upgrade.
+  if (const Status same = CheckProtocol("gateway", "coordinator", answer->protocol_version); !same)
+    Answer(question, Fail(ErrorCode::kUnavailable, same.error().message));
+  else if (const auto* failed = std::get_if<RequestFailed>(&answer->reply))
     Answer(question, tl::unexpected(ErrorOf(*failed)));
   else
     Answer(question, std::move(answer->reply));

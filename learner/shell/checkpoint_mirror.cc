@@ -90,9 +90,7 @@ void CheckpointMirror::Finish() {
 }
 
 Result<StoredCheckpoints> CheckpointMirror::ClaimAndList(const ObjectStore& objects) const {
-  // A coordinator of release 0.6 does not name its cluster.
-  if (!facts_.cluster.empty())
-    RETURN_IF_ERROR(ClaimPrefix(objects, facts_.cluster, facts_.last_learner));
+  RETURN_IF_ERROR(ClaimPrefix(objects, facts_.cluster, facts_.last_learner));
   return StoredCheckpoints::List(objects);
 }
 

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <utility>
 
+#include "common/model/protocol.h"
 #include "common/objects/cluster_names.h"
 #include "common/runtime/files.h"
 #include "common/wire/codec.h"
@@ -51,9 +52,7 @@ Result<ClusterFacts> AskForClusterFacts(Transport& coordinator, const std::strin
     if (reply == nullptr) continue;
     if (auto* facts = std::get_if<ClusterFacts>(reply)) return std::move(*facts);
     if (const auto* refused = std::get_if<Refused>(reply))
-      return Fail(ErrorCode::kInvalidInput,
-                  "the coordinator refuses this learner: " + refused->why);
-    if (std::holds_alternative<Unknown>(*reply)) break;
+      return Fail(ErrorCode::kInvalidInput, DescribeRefusal("learner", *refused));
   }
   return ClusterFacts{};
 }

@@ -20,7 +20,7 @@ namespace warpsmith {
                                    const std::string& cluster);
 
 // Asks the coordinator until it replies, or until `keep_waiting` returns false. The facts are empty
-// in that case, and with a coordinator of release 0.6. Fails with kInvalidInput if the coordinator
+// in that case. Fails with kInvalidInput if the coordinator
 // serves another cluster than `cluster`.
 [[nodiscard]] Result<ClusterFacts> AskForClusterFacts(Transport& coordinator,
                                                       const std::string& cluster,

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/model/protocol.h"
 #include "common/model/run.h"
 #include "common/runtime/log.h"
 #include "common/wire/codec.h"
@@ -103,7 +104,7 @@ Status Learner::Handle(CoordinatorToLearner message) {
 }
 
 Status Learner::On(const Refused& message) {
-  return Fail(ErrorCode::kInvalidInput, "the coordinator refuses this learner: " + message.why);
+  return Fail(ErrorCode::kInvalidInput, DescribeRefusal("learner", message));
 }
 
 Status Learner::On(const Unknown&) {
@@ -112,7 +113,6 @@ Status Learner::On(const Unknown&) {
   return {};
 }
 
-// Of a later release; what a learner must know, its coordinator says in words of this one.
 Status Learner::On(const Unrecognized& message) {
   LogWarn("message_unrecognized", {{"number", message.number}});
   return {};
@@ -312,9 +312,6 @@ void Learner::Register() {
       .name = options_.name,
       .runs = found_,
       .directory = std::filesystem::absolute(options_.directory, ignored).string(),
-      .fetches_task_packs = true,
-      .validates = true,
-      .transfers_files = options_.transfers != nullptr,
       .awaits_groups = true,
       .cluster = options_.cluster};
   // The process has checked the file at its start, so a damaged one is newer than that.

@@ -21,7 +21,6 @@ TEST(PackedRun, OpensOnceItHasFetchedThePacksAndResumesAnEarlierLearnersCheckpoi
   story.LearnerStarts();
   story.WorkersFinishGroups(2);
   ASSERT_TRUE(story.Passes());
-  EXPECT_TRUE(story.registered.fetches_task_packs);
   EXPECT_GT(story.Heard<AskTaskPacks>().size(), 1U);
   EXPECT_EQ(story.WeightsOf({2, 2}), "none");
   story.Tell(TaskPacksPage{story.run, 0, packed.packs});

@@ -63,14 +63,9 @@ Result<ConfigAction> LoadConfig(int argc, const char* const* argv, LearnerConfig
              .least = 0,
              .most = 1'000'000});
   table.Add("weights_bf16", &config->weights_bf16,
-            {.purpose = "workers pull bfloat16, half the bytes; checkpoints stay float32. Not for "
-                        "workers of release 0.1"});
-  table.Add(
-      "weights_shard_kib", &config->weights_shard_kib,
-      {.purpose =
-           "shard size of published weights, in KiB; workers of release 0.1 reject sharded weights",
-       .least = 1,
-       .most = 1 << 30});
+            {.purpose = "workers pull bfloat16, half the bytes; checkpoints stay float32"});
+  table.Add("weights_shard_kib", &config->weights_shard_kib,
+            {.purpose = "shard size of published weights, in KiB", .least = 1, .most = 1 << 30});
   table.Add(
       "keys", &config->keys,
       {.purpose =

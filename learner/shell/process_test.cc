@@ -130,8 +130,7 @@ TEST_F(LearnerProcessTest, WorkersPullWhatWasAnnounced) {
     answer = worker->Receive(milliseconds(50));
   }
   ASSERT_TRUE(answer);
-  const auto reply = *Decode<WeightsReply>(answer->bytes);
-  EXPECT_EQ(Sha256Hex(std::get<Chunk>(reply).bytes), announced.sha256);
+  EXPECT_EQ(Sha256Hex(answer->attachment.view), announced.sha256);
 }
 
 TEST_F(LearnerProcessTest, ARefusalEndsTheProcessWithItsReason) {

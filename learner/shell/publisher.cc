@@ -8,7 +8,6 @@
 
 #include "common/runtime/checksum.h"
 #include "common/runtime/log.h"
-#include "common/runtime/sha256.h"
 #include "common/wire/codec.h"
 
 namespace warpsmith {
@@ -22,11 +21,6 @@ ChunkAnswer AnswerChunkRequest(WeightsTable& weights, const ChunkRequest& reques
   const std::string_view bytes = shared->view;
 
   Chunk chunk{request.run, request.version, request.offset};
-  if (!request.xxh128) {  // who asks so checks the whole afterwards
-    chunk.bytes = bytes;
-    chunk.sha256 = Sha256Hex(bytes);
-    return {std::move(chunk)};
-  }
   // Of what was published, not of what is read here: a worker notices a disk that spoils it.
   const std::vector<std::string>& digests = found->digests.chunks;
   const uint64_t index = request.offset / kChunkBytes;

@@ -22,7 +22,7 @@ namespace warpsmith {
 
 struct ChunkAnswer {
   WeightsReply reply;
-  SharedBytes attachment = {};  // the chunk's bytes, unless it is for release 0.1 and holds them
+  SharedBytes attachment = {};  // the chunk's bytes
 };
 
 // The answer to one request: the chunk, at most kChunkBytes of it, or that it is gone.

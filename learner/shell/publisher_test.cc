@@ -7,7 +7,6 @@
 #include "common/net/zmq_transport.h"
 #include "common/runtime/checksum.h"
 #include "common/runtime/files.h"
-#include "common/runtime/sha256.h"
 #include "common/wire/codec.h"
 
 namespace warpsmith {
@@ -49,9 +48,9 @@ TEST_F(PublisherTest, WhatIsNotKeptIsGone) {
 
 TEST_F(PublisherTest, WhoIsHalfThroughAnOldVersionCanEndHoweverManyStepsItTakes) {
   for (uint64_t offset = 0; offset < weights_.size(); offset += kChunkBytes) {
-    const auto answer = Answer({RunId(1), {2, 3}, offset, kChunkBytes});
-    ASSERT_TRUE(std::holds_alternative<Chunk>(answer));
-    EXPECT_EQ(std::get<Chunk>(answer).bytes, weights_.substr(offset, kChunkBytes));
+    const auto answer = AnswerChunkRequest(table_, {RunId(1), {2, 3}, offset, kChunkBytes});
+    ASSERT_TRUE(std::holds_alternative<Chunk>(answer.reply));
+    EXPECT_TRUE(answer.attachment.view == weights_.substr(offset, kChunkBytes));
     clock_.Advance(WeightsTable::kUnasked / 2);
     TheLearnerSteps();
   }
@@ -102,7 +101,7 @@ TEST_F(PublisherTest, OldVersionsGoThoughNoNewOneComes) {
 }
 
 TEST_F(PublisherTest, AChunkThatNobodyReadsKeepsNoVersionOnTheDisk) {
-  const auto unread = AnswerChunkRequest(table_, {RunId(1), {2, 3}, 0, kChunkBytes, true});
+  const auto unread = AnswerChunkRequest(table_, {RunId(1), {2, 3}, 0, kChunkBytes});
   TheLearnerSteps(WeightsTable::kNewest);
   EXPECT_TRUE(unread.attachment.view == weights_.substr(0, kChunkBytes)) << "it is being pulled";
   table_.Drop(RunId(1));
@@ -114,16 +113,11 @@ TEST_F(PublisherTest, ADiskThatSpoilsAFileIsNoticedByWhoPulls) {
   const int file = ::open(Path().c_str(), O_WRONLY | O_CLOEXEC);
   ASSERT_EQ(::pwrite(file, "xy", 2, 10), 2);
   ::close(file);
-  const auto answer = AnswerChunkRequest(table_, {RunId(1), {2, 3}, 0, kChunkBytes, true});
+  const auto answer = AnswerChunkRequest(table_, {RunId(1), {2, 3}, 0, kChunkBytes});
   const auto& chunk = std::get<Chunk>(answer.reply);
   ASSERT_EQ(answer.attachment.view.size(), kChunkBytes);
   EXPECT_EQ(chunk.xxh128, Xxh128Hex(weights_.substr(0, kChunkBytes)));
   EXPECT_NE(chunk.xxh128, Xxh128Hex(answer.attachment.view));
-}
-
-TEST_F(PublisherTest, AWorkerOfRelease01GetsASha256) {
-  const auto chunk = std::get<Chunk>(Answer({RunId(1), {2, 3}, 0, kChunkBytes}));
-  EXPECT_EQ(chunk.sha256, Sha256Hex(weights_.substr(0, kChunkBytes)));
 }
 
 TEST_F(PublisherTest, ARateIsKept) {
@@ -142,9 +136,11 @@ TEST_F(PublisherTest, ARateIsKept) {
 }
 
 TEST_F(PublisherTest, AnOffsetBeyondTheEndIsAnEmptyChunkAndAHugeOneHarmless) {
-  EXPECT_TRUE(std::get<Chunk>(Answer({RunId(1), {2, 3}, weights_.size(), 100})).bytes.empty());
-  const auto huge = Answer({RunId(1), {2, 3}, ~uint64_t{0}, ~uint32_t{0}});
-  EXPECT_TRUE(std::get<Chunk>(huge).bytes.empty());
+  for (const uint64_t offset : {uint64_t{weights_.size()}, ~uint64_t{0}}) {
+    const auto answer = AnswerChunkRequest(table_, {RunId(1), {2, 3}, offset, ~uint32_t{0}});
+    EXPECT_TRUE(std::holds_alternative<Chunk>(answer.reply));
+    EXPECT_TRUE(answer.attachment.view.empty());
+  }
 }
 
 TEST_F(PublisherTest, WorkersPullWholeWeightsInChunksThatCheck) {
@@ -157,7 +153,7 @@ TEST_F(PublisherTest, WorkersPullWholeWeightsInChunksThatCheck) {
   std::string pulled;
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
   while (pulled.size() < weights_.size() && std::chrono::steady_clock::now() < deadline) {
-    const ChunkRequest request{RunId(1), {2, 3}, pulled.size(), kChunkBytes, true};
+    const ChunkRequest request{RunId(1), {2, 3}, pulled.size(), kChunkBytes};
     (void)worker->Send({"", Encode(WeightsRequest(request))});
     const auto envelope = worker->Receive(std::chrono::milliseconds(200));
     if (!envelope) continue;  // not connected yet

@@ -69,7 +69,7 @@ TEST(ClusterBinding, ALearnerRegistersWithTheClusterOfItsCheckpoints) {
   EXPECT_EQ(story.registered.cluster, "c1");
 }
 
-TEST(ClusterBinding, AsksAgainAndGoesOnWithoutFactsFromAnEarlierRelease) {
+TEST(ClusterBinding, AsksAgainUntilFactsOrARefusalArrive) {
   FakeNetwork network;
   const auto ask = [&](const CoordinatorToLearner& reply) {
     network.sent.clear();
@@ -79,7 +79,6 @@ TEST(ClusterBinding, AsksAgainAndGoesOnWithoutFactsFromAnEarlierRelease) {
     });
   };
   EXPECT_EQ(ask(ClusterFacts{.cluster = "c1"})->cluster, "c1");
-  EXPECT_EQ(ask(Unknown{})->cluster, "");
   EXPECT_THAT(ask(Refused{"of cluster c2"}).error().message, testing::HasSubstr("of cluster c2"));
 }
 

@@ -1,14 +1,12 @@
 #include "learner/shell/run_reporter.h"
 
-#include "common/model/earlier_release.h"
-
 namespace warpsmith {
 
 void RunReporter::ReportWait(LearnerRun& run) const {
   const std::string& why = run.waits.empty() ? queue_problem : run.waits;
   // An empty reason withdraws the last report.
   if (why.empty() && !run.reported_wait) return;
-  if (now < run.next_waits || IsRelease01(welcome.protocol)) return;
+  if (now < run.next_waits) return;
   if (!send(RunWaits{run.order.run, run.intake ? run.intake->line().current() : PolicyVersion{},
                      why, run.failure}))
     return;

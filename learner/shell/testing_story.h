@@ -185,8 +185,7 @@ class LearnerStory {
     registered = registration;
     ++incarnation;
     stream = "run:1:" + std::to_string(incarnation);
-    Tell(WelcomeLearner{1, incarnation, std::chrono::seconds(2), "memory", kNewestProtocol, true,
-                        settles_groups});
+    Tell(WelcomeLearner{1, incarnation, std::chrono::seconds(2), "memory", true, settles_groups});
     const TrainingWatermark mark =
         registration.runs.empty() ? TrainingWatermark{} : registration.runs[0].watermark;
     const std::set<uint64_t> above(mark.exceptions.begin(), mark.exceptions.end());

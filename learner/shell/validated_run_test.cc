@@ -31,7 +31,6 @@ class ValidatedRun : public testing::Test, public LearnerStory {
 TEST_F(ValidatedRun, WaitsForEachRoundAndKeepsTheBestCheckpointBeyondPruning) {
   WorkersFinishGroups(14);
   EXPECT_EQ(LastRequest(), (ValidateWeights{run, {1, 0}, 0}));
-  EXPECT_TRUE(registered.validates);
   EXPECT_TRUE(reports.empty());
   Validate({1, 0}, 1, true);
   EXPECT_EQ(BestWeights(), "start\n");

@@ -7,7 +7,7 @@ target_compile_definitions(compatibility_test PRIVATE
   WARPSMITH_COMPATIBILITY="${CMAKE_CURRENT_SOURCE_DIR}"
   WARPSMITH_PYTHON="${WARPSMITH_VENV}/bin/python3")
 
-warpsmith_test(json_format_test SRCS json_format_test.cc DEPS cli LABELS compatibility)
+warpsmith_test(evaluation_json_test SRCS evaluation_json_test.cc DEPS cli LABELS compatibility)
 
 # This program writes the golden messages of a new release (README.md). It is built on request only.
 add_executable(write_golden_messages EXCLUDE_FROM_ALL write_messages.cc)

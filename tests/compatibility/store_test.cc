@@ -178,24 +178,6 @@ TEST(KilledStores, GiveAnEvaluationWithWhatWasJudgedThoughItsSeedWasNotSaid) {
   }
 }
 
-// Workers of the release before this one are heard by this one's coordinator.
-TEST(KilledStores, HoldNothingOfAnHonestWorkersThatWouldBeRefused) {
-  for (const auto& release : GoldenReleases()) {
-    KilledStore killed(release);
-    for (const auto& [number, told] : killed.expected["runs"].items()) {
-      const RunId run(std::stoull(number));
-      const auto history = std::get<History>(killed.Ask(GetHistory{run}, run));
-      for (uint64_t i = 1; i <= history.evaluations.size(); ++i) {
-        const auto judged = std::get<JudgedCandidate>(killed.Ask(GetEvaluation{run, i}, run));
-        const Status believed =
-            CheckEvaluation(judged.evaluation, judged.task, std::vector{judged.evaluation.device});
-        EXPECT_TRUE(believed) << release << " run " << number << " evaluation " << i << ": "
-                              << believed.error().message;
-      }
-    }
-  }
-}
-
 TEST(KilledStores, HoldTheTrajectoriesThatWereToBePublishedAgain) {
   for (const auto& release : GoldenReleases()) {
     KilledStore killed(release);
@@ -203,26 +185,19 @@ TEST(KilledStores, HoldTheTrajectoriesThatWereToBePublishedAgain) {
     const RunId run(stream["run"].get<uint64_t>());
     const auto reader = killed.store->OpenReader();
     ASSERT_TRUE(reader);
-    for (const bool in_turns : {false, true}) {
-      const auto entries =
-          (*reader)->Read({.run = run, .from = 0, .limit = 10000, .in_turns = in_turns});
-      ASSERT_TRUE(entries) << entries.error().message;
-      ASSERT_EQ(entries->size(), stream["entries"].get<size_t>());
-      for (const auto& entry : *entries) {
-        auto trajectory = Decode<Trajectory>(entry.payload);
-        ASSERT_TRUE(trajectory) << trajectory.error().message;
-        EXPECT_EQ(trajectory->id.run, run);
-        if (in_turns) {
-          EXPECT_FALSE(trajectory->turns.empty());
-        } else {
-          UseSteps(*trajectory);  // as whoever reads them does
-          EXPECT_FALSE(trajectory->steps.empty());
-          for (const Step& step : trajectory->steps)
-            if (const auto* generation = std::get_if<Generation>(&step)) {
-              EXPECT_TRUE(CheckGeneration(*generation, FindPolicyKind("grammar")));
-            }
+    const auto entries = (*reader)->Read({.run = run, .from = 0, .limit = 10000});
+    ASSERT_TRUE(entries) << entries.error().message;
+    ASSERT_EQ(entries->size(), stream["entries"].get<size_t>());
+    for (const auto& entry : *entries) {
+      auto trajectory = Decode<Trajectory>(entry.payload);
+      ASSERT_TRUE(trajectory) << trajectory.error().message;
+      EXPECT_EQ(trajectory->id.run, run);
+      UseSteps(*trajectory);  // as whoever reads them does
+      EXPECT_FALSE(trajectory->steps.empty());
+      for (const Step& step : trajectory->steps)
+        if (const auto* generation = std::get_if<Generation>(&step)) {
+          EXPECT_TRUE(CheckGeneration(*generation, FindPolicyKind("grammar")));
         }
-      }
     }
   }
 }

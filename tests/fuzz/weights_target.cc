@@ -29,9 +29,8 @@ void Try(std::string_view bytes) {
   const auto* wanted = request ? std::get_if<ChunkRequest>(&*request) : nullptr;
   if (wanted == nullptr) return;
   const auto [reply, attachment] = AnswerChunkRequest(served.table, *wanted);
-  if (const auto* chunk = std::get_if<Chunk>(&reply))
-    CHECK(chunk->bytes.size() + attachment.view.size() <= wanted->bytes,
-          "no more than was asked for");
+  if (std::holds_alternative<Chunk>(reply))
+    CHECK(attachment.view.size() <= wanted->bytes, "no more than was asked for");
 }
 
 }  // namespace

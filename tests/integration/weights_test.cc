@@ -74,14 +74,6 @@ TEST_F(WeightsOnTheirWay, NamesThatLeadOutOfTheFolderAreRefused) {
   EXPECT_EQ(Kept(), 0);
 }
 
-TEST_F(WeightsOnTheirWay, WhoHasNotHeardOfShardsTakesThemForNoWeights) {
-  WeightsAnnouncement as_release_01 = Publish(Model(5, 0));
-  as_release_01.files.clear();
-  as_release_01.checksums_sha256.clear();
-  EXPECT_EQ(ReadTensors(std::get<WeightsPulled>(Pull(as_release_01)).path).error().code,
-            ErrorCode::kCorrupt);
-}
-
 TEST_F(WeightsOnTheirWay, ShardsAreWrittenOverThoseBeforeTheLast) {
   const std::string first = Travels(Model(5, 1)), second = Travels(Model(5, 2));
   const std::string shard = "/model-00002-of-00003.safetensors";

@@ -34,7 +34,6 @@ void Imp::Register() {
   Say(RegisterWorker{.name = host_,
                      .devices = {device},
                      .policies = {"random", "grammar", "llm"},
-                     .capacity = 4,
                      // Somebody's, or nobody's.
                      .held = {{JobId(1 + world_.random.Below(50)), Fence{1, 1}, 0}},
                      .credits = 4});

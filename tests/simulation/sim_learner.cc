@@ -88,7 +88,6 @@ void SimLearner::Turn() {
 void SimLearner::Register() {
   RegisterLearner message;
   message.name = peer_;
-  message.validates = true;
   message.awaits_groups = world_.awaits_groups;
   for (const auto& [id, disk] : disk_) {
     const CheckpointDurable& saved = disk.versions.at(disk.newest).report;

@@ -12,7 +12,6 @@
 #include <variant>
 #include <vector>
 
-#include "common/client/json_format.h"
 #include "common/runtime/files.h"
 #include "common/runtime/log.h"
 #include "tools/warpsmith/help.h"
@@ -72,7 +71,7 @@ int RunCommand(int argc, const char* const* argv, std::initializer_list<AddComma
   InitLog("warpsmith");
   const auto parsed = ParseArguments(argc, argv, commands);
   const int* answered = std::get_if<int>(&parsed);
-  Result<int> result = answered ? *answered : RunWithJsonFormat(std::get<0>(parsed));
+  Result<int> result = answered ? *answered : std::get<0>(parsed)();
   if (const Status written = WriteStdout(""); result && !written)
     result = tl::unexpected(written.error());
   if (result) return *result;

@@ -11,8 +11,7 @@
 namespace warpsmith {
 namespace {
 
-// Jobs above the capacity that are still taken: a grant may cross a result on the wire, and release
-// 0.1 grants a whole group at once.
+// Jobs above the capacity that are still taken: a grant may cross a result on the wire.
 constexpr size_t kCapacitySlack = 1024;
 
 std::string RewardFormulaOf(const JobBody& body) {
@@ -41,7 +40,6 @@ void AssignmentHandler::On(AssignJob&& assign) {
   };
   if (const Status known = CheckKnown(assign.body); !known)
     return refuse(InfrastructureKind::kInternal, known.error().message);
-  // A later release may have more figures and functions.
   const std::string formula = RewardFormulaOf(assign.body);
   if (const Status known = CheckRewardFormula(formula); !known)
     return outbox_.Send(JobFailed{.job = assign.job,
@@ -58,13 +56,7 @@ void AssignmentHandler::On(AssignJob&& assign) {
       static_cast<size_t>(assign.device_index) >= state_.options.devices.size()) {
     return refuse(InfrastructureKind::kDeviceLost, "the worker has no such device slot");
   }
-  TaskPtr task;
-  if (assign.task == 0) {  // release 0.1 puts it into the list
-    auto* list = std::get_if<EvaluationJob>(&assign.body);
-    if (list) task = tasks_.Hold(0, std::move(list->task));
-  } else {
-    task = tasks_.FindOrRequest(assign.task);
-  }
+  const TaskPtr task = tasks_.FindOrRequest(assign.task);
   const auto* episode = std::get_if<EpisodeJob>(&assign.body);
   const Duration extra_time =
       episode != nullptr ? ExtraReplyTime(episode->policy, state_.options.listed_reply_timeout)

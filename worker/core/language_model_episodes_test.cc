@@ -14,7 +14,7 @@ using LanguageModelEpisodes = WorkerStory;
 TEST_F(LanguageModelEpisodes, OnlyItsOwnEvaluationWaitsForABaselineAndItsLeaseIsRenewed) {
   Welcome();
   EpisodeJob job = Rollout(0, 1);
-  job.compile_baseline = true;
+  job.baselines = {"compile"};
   Assign(1, job);
   Assign(2, Rollout(1, 1));
   PolicyActs();
@@ -61,7 +61,7 @@ TEST_F(LanguageModelEpisodes, AnEvaluationJobWaitsForItsBaselinesButIsEvaluatedW
 TEST_F(LanguageModelEpisodes, AWorkerWithoutTheBaselineRefusesTheRun) {
   Welcome();
   EpisodeJob job = Rollout(0, 1);
-  job.compile_baseline = true;
+  job.baselines = {"compile"};
   Assign(1, job);
   Happens(BaselinePrepared{JobId(1), "no packages"});
   EXPECT_TRUE(Sent<JobFailed>().at(0).policy_refuses);

@@ -10,9 +10,7 @@ void ResultSender::FlushResults() {
     WorkerJob& job = state_.jobs.at(id);
     state_.unsettled -= std::exchange(job.unsettled, 0);
     FlushSteps(job);
-    // Release 0.1 acknowledges an episode at its end: its steps before hold nothing back.
-    const EpisodeWork* work = job.episode();
-    if (work && (job.Finished() || !state_.earlier.is_earlier()))
+    if (const EpisodeWork* work = job.episode())
       job.unsettled = work->log.end() - work->log.first() + (job.Finished() ? 1 : 0);
     state_.unsettled += job.unsettled;
   }

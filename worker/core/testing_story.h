@@ -81,7 +81,7 @@ class WorkerStory : public ::testing::Test {
             .seed = 77};
   }
   void Assign(uint64_t id, JobBody body, uint32_t attempt = 1) {
-    Hear(TaskGiven{1, Task{.id = TaskId("s/t")}});
+    Hear(TaskGiven{1, Task{.id = TaskId("s/t")}, epoch_});
     Hear(AssignJob{.job = JobId(id),
                    .fence = {epoch_, attempt},
                    .lease = 10s,

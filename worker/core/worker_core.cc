@@ -27,8 +27,7 @@ struct WorkerEventRouter {
 
   void operator()(Heard&& event) const {
     parts.state.link.Heard(parts.state.now);
-    for (CoordinatorToWorker& message : parts.state.earlier.Heard(std::move(event.message)))
-      std::visit(*this, std::move(message));
+    std::visit(*this, std::move(event.message));
   }
   void operator()(const WelcomeWorker& message) const { parts.registration.On(message); }
   void operator()(const Refused& message) const { parts.registration.On(message); }
@@ -40,11 +39,9 @@ struct WorkerEventRouter {
   void operator()(const CancelJob& message) const { parts.lifecycle.On(message); }
   void operator()(const AckSteps& message) const { parts.lifecycle.On(message); }
   void operator()(const AckEvaluation& message) const { parts.lifecycle.On(message); }
-  void operator()(const AckTrajectory&) const {}  // EarlierCoordinator handles it.
   void operator()(StepsPage&& message) const { parts.episodes.On(std::move(message)); }
   void operator()(ArchiveGiven&& message) const { parts.episodes.On(std::move(message)); }
   void operator()(const WeightsAnnouncement& message) const { parts.loader.On(message); }
-  // A later release's coordinator sends all that this worker needs in messages of this release.
   void operator()(const Unrecognized& message) const {
     parts.outbox.Log("message_unrecognized", {{"number", std::to_string(message.number)}});
   }

@@ -17,7 +17,7 @@ struct WorkerCoreParts {
   WorkerCoreParts& operator=(const WorkerCoreParts&) = delete;
 
   WorkerState state;
-  WorkerOutbox outbox{state};
+  WorkerOutbox outbox;
   ResultSender results{state, outbox};
   JobLifecycle lifecycle{state, outbox, results};
   WorkerDrain drain{state, outbox, lifecycle};

@@ -21,11 +21,20 @@ TEST_F(WorkerStory, RegistersAgainUntilItIsWelcome) {
 }
 
 TEST_F(WorkerStory, StopsWhenItIsRefused) {
-  Hear(Refused{"protocol version 1 is too old"});
+  Hear(Refused{"its name is taken"});
   ASSERT_TRUE(exit_);
   EXPECT_EQ(exit_->status, 2);
-  EXPECT_NE(exit_->why.find("too old"), std::string::npos);
+  EXPECT_NE(exit_->why.find("is taken"), std::string::npos);
   EXPECT_TRUE(core_.Step(now_ + 1h, TimePassed{}).empty());
+}
+
+TEST_F(WorkerStory, NamesBothProtocolsWhenAnEarlierCoordinatorRefusesIt) {
+  Hear(Refused{.why = "the words of that release", .protocol_version = 0});
+  ASSERT_TRUE(exit_);
+  EXPECT_EQ(exit_->status, 2);
+  for (const char* part :
+       {"the worker uses protocol 3", "the coordinator uses protocol 2", "upgrade the coordinator"})
+    EXPECT_NE(exit_->why.find(part), std::string::npos) << exit_->why;
 }
 
 TEST_F(WorkerStory, NamesWhatItHoldsWhenTheCoordinatorRestarted) {
@@ -54,11 +63,13 @@ TEST(WorkerLanes, AHeldJobIsNamedWithItsLane) {
   TimePoint now{};
   core.Step(now, Started{});
   core.Step(now, Heard{WelcomeWorker{.epoch = 1, .heartbeat = 1s, .lease = 10s}});
+  core.Step(now, Heard{TaskGiven{1, {}, 1}});
   core.Step(now, Heard{AssignJob{.job = JobId(1),
                                  .fence = {1, 1},
                                  .device_index = 1,
                                  .total_deadline = 100s,
-                                 .body = EvaluationJob{.candidates = {"a"}}}});
+                                 .body = EvaluationJob{.candidates = {"a"}},
+                                 .task = 1}});
   std::vector<HeldLease> held;
   for (const auto& effect : core.Step(now, Heard{Unknown{}}))
     if (const auto* send = std::get_if<SendMessage>(&effect))
@@ -142,7 +153,7 @@ TEST_F(WorkerStory, ATaskIsAskedForOnceAndAgainUntilItComes) {
   EXPECT_GE(Sent<AskTask>().size(), 2u);
   Hear(TaskGiven{12, Task{.id = TaskId("s/other")}, 99});
   EXPECT_TRUE(asked_.empty()) << "another life's coordinator gave that number to another task";
-  Hear(TaskGiven{12, Task{.id = TaskId("s/t")}});
+  Hear(TaskGiven{12, Task{.id = TaskId("s/t")}, 1});
   EXPECT_EQ(asked_.size(), 2u);
 }
 
@@ -531,10 +542,12 @@ TEST(WorkerSpoolLimit, AFullSpoolHoldsNewTurnsBack) {
   TimePoint now{};
   core.Step(now, Started{});
   core.Step(now, Heard{WelcomeWorker{.epoch = 1, .heartbeat = 1s, .lease = 10s}});
+  core.Step(now, Heard{TaskGiven{1, {}, 1}});
   auto effects = core.Step(now, Heard{AssignJob{.job = JobId(1),
                                                 .fence = {1, 1},
                                                 .total_deadline = 100s,
-                                                .body = EvaluationJob{.candidates = {"a"}}}});
+                                                .body = EvaluationJob{.candidates = {"a"}},
+                                                .task = 1}});
   uint64_t id = 0;
   for (auto& e : effects)
     if (auto* ev = std::get_if<Evaluate>(&e)) id = ev->id;
@@ -545,11 +558,11 @@ TEST(WorkerSpoolLimit, AFullSpoolHoldsNewTurnsBack) {
     return std::any_of(all.begin(), all.end(),
                        [](const auto& e) { return std::holds_alternative<Evaluate>(e); });
   };
-  EXPECT_FALSE(
-      begins(core.Step(now, Heard{AssignJob{.job = JobId(2),
-                                            .fence = {1, 1},
-                                            .total_deadline = 100s,
-                                            .body = EvaluationJob{.candidates = {"b"}}}})));
+  EXPECT_FALSE(begins(core.Step(now, Heard{AssignJob{.job = JobId(2),
+                                                     .fence = {1, 1},
+                                                     .total_deadline = 100s,
+                                                     .body = EvaluationJob{.candidates = {"b"}},
+                                                     .task = 1}})));
   EXPECT_TRUE(begins(core.Step(now, Heard{AckEvaluation{JobId(1), 0}})));
 }
 
@@ -581,8 +594,7 @@ TEST_F(WorkerStory, DrainsByFinishingWhatItHolds) {
 }
 
 TEST_F(WorkerStory, WhoDrainsEndsAnEvaluationAndHandsItsEpisodeBackOnceThatIsDurable) {
-  Hear(WelcomeWorker{
-      .epoch = 1, .heartbeat = 1s, .lease = 10s, .adopted = {}, .protocol = kNewestProtocol});
+  Welcome();
   Assign(5, Rollout(0, 3));
   PolicyActs();
   Hear(Leave{60s});
@@ -600,8 +612,7 @@ TEST_F(WorkerStory, WhoDrainsEndsAnEvaluationAndHandsItsEpisodeBackOnceThatIsDur
 }
 
 TEST_F(WorkerStory, WhoDrainsHandsBackTheCandidatesThatItHasNotBegun) {
-  Hear(WelcomeWorker{
-      .epoch = 1, .heartbeat = 1s, .lease = 10s, .adopted = {}, .protocol = kNewestProtocol});
+  Welcome();
   EvaluationJob list{.candidates = std::vector<std::string>(20, "candidate")};
   list.leave_out = {0};
   Assign(5, std::move(list));
@@ -656,7 +667,7 @@ TEST(WorkerDeterminism, TheSameEventsGiveTheSameEffects) {
     for (uint64_t id = 1; id < 40; ++id) {
       const EpisodeJob job{
           .id = {RunId(1), GroupId(id), 0}, .policy = {"random", {}}, .turns = 3, .seed = id};
-      step(Heard{TaskGiven{1, {}}});
+      step(Heard{TaskGiven{1, {}, 1}});
       step(Heard{AssignJob{
           .job = JobId(id), .fence = {1, 1}, .total_deadline = 50s, .body = job, .task = 1}});
       for (int i = 0; i < 12; ++i) {

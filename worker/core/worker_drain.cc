@@ -33,7 +33,7 @@ void WorkerDrain::Poll() {
   const bool late = state_.now >= *state_.drain_deadline;
   std::vector<JobId> unfinished;
   for (const auto& [id, job] : state_.jobs) {
-    if (!job.Finished() && (late || (state_.Draining() && Rests(job)))) unfinished.push_back(id);
+    if (!job.Finished() && (late || Rests(job))) unfinished.push_back(id);
   }
   for (JobId id : unfinished) lifecycle_.HandBack(id);
   const size_t unacknowledged = state_.Unacknowledged();

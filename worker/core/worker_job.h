@@ -66,8 +66,6 @@ struct WorkerJob {
     const EpisodeWork* one = episode();
     std::vector<std::string> names =
         one != nullptr ? one->job.baselines : std::get<EvaluationWork>(work).job.baselines;
-    if (one != nullptr && names.empty() && one->job.compile_baseline)
-      names.emplace_back(kCompileBaseline);
     for (const std::string& name : formula_needs.baselines)
       if (std::ranges::find(names, name) == names.end()) names.push_back(name);
     return names;

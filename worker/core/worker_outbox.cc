@@ -3,7 +3,7 @@
 namespace warpsmith {
 
 void WorkerOutbox::Send(WorkerMessage&& message) {
-  if (state_.earlier.Say(message)) effects_.emplace_back(SendMessage{std::move(message)});
+  effects_.emplace_back(SendMessage{std::move(message)});
 }
 
 void WorkerOutbox::Log(std::string event, std::vector<std::pair<std::string, std::string>> fields) {

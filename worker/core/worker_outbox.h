@@ -11,8 +11,6 @@ namespace warpsmith {
 
 class WorkerOutbox {
  public:
-  explicit WorkerOutbox(WorkerState& state) : state_(state) {}
-
   void Send(WorkerMessage&& message);
   void Log(std::string event, std::vector<std::pair<std::string, std::string>> fields);
   void LogJob(const char* event, const WorkerJob& job, const std::string& why = {});
@@ -31,7 +29,6 @@ class WorkerOutbox {
   [[nodiscard]] bool ended() const { return ended_; }
 
  private:
-  WorkerState& state_;
   WorkerEffects effects_;
   uint64_t policy_restarts_ = 0;
   bool ended_ = false;

@@ -1,15 +1,10 @@
 #include "worker/core/worker_registration.h"
 
-#include <algorithm>
 #include <utility>
 
+#include "common/model/protocol.h"
+
 namespace warpsmith {
-namespace {
-
-// A job of a coordinator of release 0.1 is a whole group of so many, more or less.
-constexpr uint32_t kEpisodesOfAGroup = 16;
-
-}  // namespace
 
 void WorkerRegistration::BeginRegistering() {
   state_.link.BeginRegistering();
@@ -51,7 +46,7 @@ void WorkerRegistration::On(const WelcomeWorker& welcome) {
 }
 
 void WorkerRegistration::On(const Refused& refused) {
-  outbox_.End(2, "the coordinator refuses this worker: " + refused.why);
+  outbox_.End(2, DescribeRefusal("worker", refused));
 }
 
 void WorkerRegistration::On(const Unknown&) {
@@ -93,7 +88,6 @@ void WorkerRegistration::Register() {
   RegisterWorker message{.name = state_.options.name,
                          .devices = state_.options.devices,
                          .policies = state_.options.policies,
-                         .capacity = std::max(state_.options.capacity / kEpisodesOfAGroup, 1u),
                          .credits = state_.options.capacity,
                          .place = state_.options.place,
                          .lacks = state_.options.lacks,

@@ -9,7 +9,6 @@
 
 #include "worker/core/agenda.h"
 #include "worker/core/coordinator_link.h"
-#include "worker/core/earlier_coordinator.h"
 #include "worker/core/lane_board.h"
 #include "worker/core/policy_desk.h"
 #include "worker/core/worker_core.h"
@@ -23,13 +22,11 @@ struct WorkerState {
   explicit WorkerState(WorkerCoreOptions given)
       : options(std::move(given)),
         link(options.register_retry),
-        earlier(options.devices),
         spool(options.resend_after, options.resend_burst),
         weights(options.weights_retry, options.runs_remembered) {}
 
-  // Returns whether new work must not start. A coordinator of release 0.1 takes no partial job, so
-  // work continues under it.
-  [[nodiscard]] bool Draining() const { return drain_deadline && !earlier.is_earlier(); }
+  // Returns whether new work must not start.
+  [[nodiscard]] bool Draining() const { return drain_deadline.has_value(); }
   [[nodiscard]] size_t Unacknowledged() const { return spool.size() + unsettled; }
   [[nodiscard]] bool SpoolFull() const { return Unacknowledged() >= options.spool_limit; }
 
@@ -43,7 +40,6 @@ struct WorkerState {
   WorkerCoreOptions options;
   TimePoint now{};
   CoordinatorLink link;
-  EarlierCoordinator earlier;
   std::map<JobId, WorkerJob> jobs;
   Agenda agenda;  // A part that changes a job, or what the job waits for, marks it here.
   std::set<JobId> under_way;  // These were unfinished after the last step, or were assigned since.

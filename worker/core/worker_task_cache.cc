@@ -16,7 +16,7 @@ constexpr size_t kTasksHeld = 256;
 
 void WorkerTaskCache::On(TaskGiven given) {
   // Another life's coordinator gave the number to another task.
-  if (given.epoch != 0 && (!state_.link.registered() || given.epoch != state_.link.epoch())) return;
+  if (!state_.link.registered() || given.epoch != state_.link.epoch()) return;
   tasks_asked_.erase(given.number);
   if (tasks_.contains(given.number)) return;
   std::vector<WorkerJob*> waiting;
@@ -43,7 +43,6 @@ TaskPtr WorkerTaskCache::Hold(uint64_t number, Task task) {
   while (taken.contains(own)) ++own;
   tasks_of_policy_.erase(own);  // it may know another by this number
   auto held = std::make_shared<const NumberedTask>(NumberedTask{own, std::move(task)});
-  if (number == 0) return held;
   return tasks_[number] = std::move(held);
 }
 

@@ -17,7 +17,7 @@ class WorkerTaskCache {
       : state_(state), outbox_(outbox), lifecycle_(lifecycle) {}
 
   void On(TaskGiven given);
-  // Caches a task under the coordinator's number, unless that is 0, and gives it a local number.
+  // Caches a task under the coordinator's number, and gives it a local number.
   TaskPtr Hold(uint64_t number, Task task);
   void Poll();
   // Returns the cached task. Otherwise it returns null, and the next poll requests the task.

@@ -59,7 +59,7 @@ TEST_F(WorkerStory, ATaskOfALaterReleaseFailsEveryJobThatNeedsItAndReachesNoPoli
                    .total_deadline = 1000s,
                    .body = Rollout(static_cast<uint32_t>(id), 1),
                    .task = 9});
-    Hear(TaskGiven{9, later});
+    Hear(TaskGiven{9, later, 1});
   }
   EXPECT_EQ(Sent<JobFailed>().size(), 2u);
   EXPECT_TRUE(Told<GiveTask>().empty());

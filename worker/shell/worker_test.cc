@@ -105,7 +105,7 @@ class WorkerProcess : public ::testing::Test {
     Task task{.id = TaskId("s/t"), .outputs = {{.name = "y"}}};
     task.host_cases = {{CaseRole::kTrain, {{"n", 64}}}};
     episodes_.insert_or_assign(JobId(id), job.id);
-    Say(TaskGiven{1, std::move(task)});
+    Say(TaskGiven{1, std::move(task), 1});
     Say(AssignJob{.job = JobId(id),
                   .fence = {1, 1},
                   .lease = 30s,
@@ -224,8 +224,7 @@ TEST_F(WorkerProcess, EndsWhenItIsRefused) {
 TEST_F(WorkerProcess, DrainsOnSigterm) {
   StartWorker({"--simulated-delay-ms", "100"});
   ASSERT_TRUE(Await<RegisterWorker>()) << Log();
-  Say(WelcomeWorker{
-      .epoch = 1, .heartbeat = 200ms, .lease = 30s, .adopted = {}, .protocol = kNewestProtocol});
+  Say(WelcomeWorker{.epoch = 1, .heartbeat = 200ms, .lease = 30s, .adopted = {}});
   EpisodeJob job = Rollout(0);
   job.turns = 100;
   Assign(5, std::move(job));
@@ -259,7 +258,7 @@ class WorkerWithAGpu : public WorkerProcess {
     const auto offer = Await<RegisterWorker>();
     ASSERT_TRUE(offer) << Log();
     registered_ = *offer;
-    Say(WelcomeWorker{.epoch = 1, .heartbeat = 50ms, .lease = 60s, .protocol = kNewestProtocol});
+    Say(WelcomeWorker{.epoch = 1, .heartbeat = 50ms, .lease = 60s});
   }
   bool TellsOfItsGpu() {
     return Soon([&] {
@@ -357,7 +356,7 @@ TEST_F(WorkerWithAGpu, OffersLockedClocksWhereItHasAClockd) {
 TEST_F(WorkerWithAGpu, OffersLockedClocksOnlyWhileClockdAnswers) {
   const auto registers_as = [&](ClockMode mode) {
     while (const auto offer = Await<RegisterWorker>()) {
-      Say(WelcomeWorker{.epoch = 1, .heartbeat = 50ms, .lease = 60s, .protocol = kNewestProtocol});
+      Say(WelcomeWorker{.epoch = 1, .heartbeat = 50ms, .lease = 60s});
       if (offer->devices.at(0).clock_mode == mode) return true;
     }
     return false;

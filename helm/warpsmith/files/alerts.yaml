@@ -236,8 +236,7 @@ groups:
       # A worker's weights lag several steps behind the learner, so its episodes will be stale.
       #
       # - After `weights_pull_failed`, check that workers can reach the learner's `weights_address`.
-      # - After `weights_not_loaded` or `weights_refused`, check that the releases are at most one apart. Workers of
-      #   release 0.1 cannot load sharded weights.
+      # - After `weights_not_loaded` or `weights_refused`, read the cause in the worker's log.
       # - If `warpsmith_worker_weights_pull_seconds` is high, check the network and the learner's `weights_mb_s` limit.
       # - If only one worker lags, drain and restart it.
       - alert: WarpsmithWeightsOld

@@ -12,7 +12,7 @@ Result<JudgedCandidate> ReadEvaluation(const std::string& text) {
   if (!json.is_object() || !json.contains("outcome"))
     return Fail(ErrorCode::kInvalidInput,
                 "not the record of one evaluation: `warpsmith eval --json` writes a line for each");
-  if (json["outcome"].is_string()) {  // The record has format 1 (json_format.h).
+  if (json["outcome"].is_string()) {  // Releases up to 0.7 could save a record in this form.
     if (!json.contains("outcome_details"))
       return Fail(ErrorCode::kInvalidInput,
                   "the record has no outcome details, because release 0.1 did not write them. "

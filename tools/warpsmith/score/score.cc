@@ -141,7 +141,7 @@ class ScoreCommand {
                                 : (options_.agent.empty() ? "model " : "agent ") + Author();
     const std::string page = out_ / "report.html";
     RETURN_IF_ERROR(WriteFileAtomically(out_ / "score.json", result.json + "\n"));
-    // A cluster of an earlier release rejects the summary, which only its dashboard would show.
+    // The score stands if the cluster rejects the summary, which only its dashboard would show.
     if (Client* client = cluster_.connection())
       (void)client->Ask<ScoreList>(PutScore{result.summary});
     if (options_.json) fmt::print(stderr, "{}", result.text);

@@ -65,7 +65,7 @@ Result<int> RunBest(const BestOptions& options) {
     const char* extension =
         IsPythonForm(row.evaluation.form) && UsesTriton(row.candidate) ? ".py" : ".cu";
     RETURN_IF_ERROR(WriteFileAtomically(stem.string() + extension, row.candidate));
-    // Whole, so that it can be run again; a coordinator of release 0.1 has the evaluation alone.
+    // Whole, so that it can be run again; a row without a number has the evaluation alone.
     std::string record = EvaluationJson(row.evaluation);
     if (row.number > 0) {
       ASSIGN_OR_RETURN(auto judged, client.Ask<JudgedCandidate>(GetEvaluation{run, row.number}));

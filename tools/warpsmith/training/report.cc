@@ -50,7 +50,7 @@ Result<std::vector<RunId>> ChosenRuns(Client& client, const std::vector<uint64_t
 
 // Those of the best kernels, then the newest; each once.
 std::vector<TrajectoryId> EpisodesByInterest(const History& history, const BestTable& best) {
-  // A coordinator of release 0.1 numbers nothing, and does not answer who asks it for steps.
+  // A run that release 0.1 stored has no numbers and no steps.
   const auto placed = [](const EvaluationPoint& p) { return p.group.value() + p.episode > 0; };
   if (std::ranges::none_of(history.evaluations, placed) &&
       std::ranges::none_of(best.rows, &BestRow::number))
@@ -130,12 +130,9 @@ Result<Json> FetchValidationExamples(Client& client, RunId run, const History& h
   if (history.validations.size() < 2) return Json();
   const uint32_t first = history.validations.front().number;
   const uint32_t last = history.validations.back().number;
-  const auto before = FetchRoundForReport(client, run, first);
-  // A coordinator of release 0.4 rejects the request.
-  if (!before && before.error().code == ErrorCode::kInvalidInput) return Json();
-  if (!before) return tl::unexpected(before.error());
+  ASSIGN_OR_RETURN(const auto before, FetchRoundForReport(client, run, first));
   ASSIGN_OR_RETURN(const auto after, FetchRoundForReport(client, run, last));
-  const ValidationExamples chosen = ChooseValidationExamples(*before, after);
+  const ValidationExamples chosen = ChooseValidationExamples(before, after);
 
   Json json = Json::object();
   json["ranked_tasks"] = chosen.ranked_tasks;

@@ -24,11 +24,8 @@ std::string LintName(const std::string& device) { return WARPSMITH_VERSION " " +
 Result<bool> HasPassedLint(Client& client, RunUpload& upload, const std::string& device) {
   if (upload.packed()) {
     const FindTaskPacks ask{upload.submission().spec.task_packs, LintName(device)};
-    const auto found = client.Ask<TaskPacksFound>(ask, kSubmitLimit);
-    if (found && found->linted) return true;
-    // A coordinator of an earlier release rejects the request.
-    if (!found && found.error().code != ErrorCode::kInvalidInput)
-      return tl::unexpected(found.error());
+    ASSIGN_OR_RETURN(const auto found, client.Ask<TaskPacksFound>(ask, kSubmitLimit));
+    if (found.linted) return true;
   }
   ASSIGN_OR_RETURN(const RunSpec spec, upload.Unpacked());
   return PassedLintEarlier(AllTasks(spec), device);
