@@ -71,12 +71,12 @@ def test_a_broken_suite_and_a_wrong_task_are_reported(gateway):
             client.rewards("t7", ["x"], suite=new_suite())
 
 
-def test_a_gateway_without_digests_gets_the_text():
+def test_a_gateway_that_lacks_the_uploaded_suite_gets_the_text():
     suite = new_suite()
     judging = sent_suites.DigestJudging("t0", ["x"], first=0, suite=suite, patience_s=1, options={})
     assert "suite" not in json.loads(judging.body)
-    # The gateway of release 0.2 rejects unknown members with this message.
-    refusal = warpsmith.Refused(400, "unknown member `suite_digest` in this request")
+    refusal = warpsmith.Refused(404, "suite_digest: this gateway does not have that suite")
+    assert judging.refused(refusal)
     assert not judging.refused(refusal)
     assert json.loads(judging.body) == {"task": "t0", "candidates": ["x"], "suite": suite}
     with pytest.raises(warpsmith.Refused):

@@ -10,9 +10,10 @@ import torch
 import yaml
 
 import warpsmith
-from warpsmith import kernels
 from warpsmith.baselines import compile as compiler
 from warpsmith.importer import check, definitions, python_references, suite_text, task
+from warpsmith.plans.arithmetic import values
+from warpsmith.plans.inputs import bind_inputs
 
 WARPSMITH = pathlib.Path(os.environ["WARPSMITH_BIN"]) / "warpsmith"
 E4M3 = torch.float8_e4m3fn
@@ -88,7 +89,7 @@ def test_task_from_keeps_strides_as_expressions(tmp_path):
     shape = [torch.export.Dim("rows"), torch.export.Dim("cols")]
     text = warpsmith.task_from(scores, (k, padded), dynamic_shapes=[shape] * 2, keep_strides=True)
     [made] = linted(tmp_path, text)
-    strides = [kernels.values(spec["strides"], {"cols": 10}) for spec in made["inputs"].values()]
+    strides = [values(spec["strides"], {"cols": 10}) for spec in made["inputs"].values()]
     assert strides == [[30, 1], [18, 1]]
     with pytest.raises(ValueError, match="elements of k overlap"):
         warpsmith.task_from(scores, (k[:1].expand(96, 256), padded), keep_strides=True)
@@ -148,13 +149,13 @@ def test_load_kernel_binds_strided_and_omitted_inputs():
         {"name": "bias", "shape": ["cols"], "present": "has_bias"},
     ]
     x, w = torch.randn(4, 8)[:, :6], torch.randn(4, 6)
-    bound, scope = kernels.bind_inputs({"inputs": specs}, {"x": x, "w": w, "bias": None})
+    bound, scope = bind_inputs({"inputs": specs}, {"x": x, "w": w, "bias": None})
     assert bound["x"] is x and bound["bias"] is None
     assert bound["w"].stride() == (1, 4) and torch.equal(bound["w"], w)
     assert (scope["x_stride0"], scope["w_stride1"], scope["has_bias"]) == (8, 4, 0)
-    _, scope = kernels.bind_inputs({"inputs": specs}, {"x": x, "w": w, "bias": x[0]})
+    _, scope = bind_inputs({"inputs": specs}, {"x": x, "w": w, "bias": x[0]})
     assert scope["has_bias"] == 1
     with pytest.raises(ValueError, match=r"x has strides \[1, 4\]"):
-        kernels.bind_inputs({"inputs": specs}, {"x": bound["w"], "w": w, "bias": None})
+        bind_inputs({"inputs": specs}, {"x": bound["w"], "w": w, "bias": None})
     with pytest.raises(ValueError, match="bias must be None exactly where has_bias is 0"):
-        kernels.bind_inputs({"inputs": specs}, {"x": x, "w": w, "bias": None}, has_bias=1)
+        bind_inputs({"inputs": specs}, {"x": x, "w": w, "bias": None}, has_bias=1)

@@ -14,6 +14,7 @@ import torch
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "python/src"))
 from warpsmith import kernels  # noqa: E402
+from warpsmith.plans.arithmetic import values  # noqa: E402
 
 
 def microseconds(call, repeat=20):
@@ -32,7 +33,7 @@ def microseconds(call, repeat=20):
 
 def check(kernel, case):
     task, dims = kernel.task, case["dims"]
-    inputs = [torch.randn(kernels.values(i["shape"], dims), device="cuda").to(getattr(torch, i["dtype"]))
+    inputs = [torch.randn(values(i["shape"], dims), device="cuda").to(getattr(torch, i["dtype"]))
               for i in task["inputs"]]
     named = dims | {s["name"]: s["value"] for s in task["scalars"]} | {
         i["name"]: tensor for i, tensor in zip(task["inputs"], inputs, strict=True)}

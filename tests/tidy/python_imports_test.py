@@ -34,8 +34,7 @@ ARROWS: dict[str, Arrows] = {
             *("backend", "dropin", "execution", "importer", "installation", "plans"),
             *("_collector", "client", "errors"),
         ],
-        "kernels": ["execution", "installation", "plans"],
-        "compiler_options": ["execution.compiler_options"],
+        "kernels": ["execution"],
         # The client uses the PyTorch side only to lower a suite's Python references.
         "prompts": ["installation"],
         "judging": ["errors", "importer.python_references", "models"],

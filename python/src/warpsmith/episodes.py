@@ -12,8 +12,7 @@ import contextlib
 import dataclasses
 import json
 import logging
-import statistics
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 from warpsmith.client import AsyncClient, Client
@@ -25,11 +24,7 @@ from warpsmith.prompts import Limits, Message, feedback_of
 from warpsmith.sent_suites import TaskName, problem_of
 
 _PROMPT_RETRIES = 60
-_EPISODE_REWARDS: dict[str, Callable[[list[float]], float]] = {
-    "best": max,
-    "last": lambda rewards: rewards[-1],
-    "mean": statistics.fmean,
-}
+_EPISODE_REWARDS = ("best", "last", "mean")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -97,7 +92,7 @@ class Episode:
         self._task_options: dict[str, Any] = {"suite": suite, "exact_sizes": exact_sizes}
         self._form = settings.form or ("plan" if problem_of(task) is None else "model_new")
         self._state = ""
-        self._episode_rewards: dict[str, float] | None = None
+        self._episode_rewards: dict[str, float] = {}
 
     @property
     def reward(self) -> float:
@@ -108,10 +103,7 @@ class Episode:
         """
         if self.masked:
             return 0.0
-        name = self.settings.episode_reward
-        if self._episode_rewards is None:  # A gateway up to release 0.6 has only turns' rewards.
-            return _EPISODE_REWARDS[name](self.rewards)
-        return self._episode_rewards[name]
+        return self._episode_rewards[self.settings.episode_reward]
 
     def summary(self) -> dict[str, Any]:
         """Returns the figures that a trainer logs."""
@@ -176,7 +168,7 @@ class Episode:
                     update={"outcome": outcome, "describe": f"rejected: {why}"}
                 )
             self.rewards.append(progress["reward"])
-            self._episode_rewards = progress.get("episode_rewards")
+            self._episode_rewards = progress["episode_rewards"]
             self.evaluations.append(result)
             feedback = feedback_of(
                 result.model_dump(),

@@ -18,15 +18,6 @@ from collections.abc import Mapping
 from typing import Any
 
 from warpsmith.execution import triton_file
-from warpsmith.execution.nvrtc import compile_kernels, cuda_headers
-from warpsmith.installation import TEXTS
-from warpsmith.plans.arithmetic import FUNCTIONS, OPERATORS, expressions, values
-from warpsmith.plans.comment import plan_of
-from warpsmith.plans.inputs import bind_inputs, dims_of
-
-# The imported names are part of this module's released interface.
-__all__ = ["FUNCTIONS", "OPERATORS", "TEXTS", "Kernel", "bind_inputs", "compile_kernels", "cuda_headers", "dims_of",
-           "export_kernel", "expressions", "load_kernel", "plan_of", "values"]
 
 _MAX_REPEATED_CALLS = 8
 

@@ -81,8 +81,6 @@ def prompt_of(task: Mapping[str, Any], device: Mapping[str, Any],
         raise ValueError(f"there is no form `{form}`; there are: {', '.join(FORMS)}")
     if form.endswith("model_new") and not task.get("problem"):
         raise ValueError(f"task {task['id']} has no KernelBench problem, so it takes no ModelNew")
-    if form == "launcher" and "launcher_signature" not in task:
-        raise ValueError("the gateway is too old to take launchers; upgrade it, or ask for a plan")
     cuda = device["kind"] == "cuda"
     tries = [_attempt(turn, candidate, evaluation) for turn, (candidate, evaluation) in enumerate(attempts, 1)]
     lines = [{**one, "told": _truncated(one["told"], _SUMMARY_BYTES)} for one in tries[-_LISTED_TURNS:]]

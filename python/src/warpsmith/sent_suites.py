@@ -72,8 +72,8 @@ def files_digest(files: Mapping[str, str]) -> str:
 
 
 def lacks_digest(error: Refused) -> bool:
-    """Returns whether the gateway lacks the digest or predates digests, and so needs the text."""
-    return error.status in (400, 404) and any(
+    """Returns whether the gateway lacks the digest, and so needs the text."""
+    return error.status == 404 and any(
         member in str(error) for member in ("suite_digest", "files_digest")
     )
 
@@ -115,10 +115,10 @@ class DigestJudging(Judging):
         """
         if self._suite is None or not lacks_digest(error):
             raise error
-        if error.status == 404 and not self._uploaded:
+        if not self._uploaded:
             self._uploaded = True
             return True
-        # The gateway predates digests, or the upload failed or reached another replica.
+        # The upload failed or reached another replica.
         self.body = _encode(self._request | {"suite": self._suite.text})
         self._suite = None
         return False

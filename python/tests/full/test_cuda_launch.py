@@ -15,7 +15,7 @@ from cuda.bindings import driver
 from warpsmith.execution import cuda
 from warpsmith.execution.cuda import CudaKernels
 from warpsmith.execution.plan import Launch, ResolvedPlan, float32_precision
-from warpsmith.kernels import plan_of
+from warpsmith.plans.comment import plan_of
 
 SOURCE = """/* warpsmith
 launches:
