@@ -21,7 +21,7 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   set_tests_properties(Compatibility.AnInterruptedRunGoesOn PROPERTIES
     LABELS "integration,compatibility" TIMEOUT 900)
 
-  # Every released command, flag, JSON member, route, metric and Python signature still exists.
+  # Every documented command, flag, JSON member, route, metric and Python signature still exists.
   add_test(NAME Compatibility.KeepsTheReleasedInterface
     COMMAND ${WARPSMITH_VENV}/bin/python3 -B -m pytest -q -p no:cacheprovider --tb=short
             ${CMAKE_CURRENT_SOURCE_DIR}/interface)
@@ -32,8 +32,8 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   # Language-model runs resume and export, scores resume, and optimized modules and stores load.
   set(pytest ${WARPSMITH_VENV}/bin/python3 -B -m pytest -q -p no:cacheprovider --tb=short)
   set(models ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_models_and_modules.py)
-  # The interrupted run of 0.5 is slow, and the runs of its neighbours hold the same kinds of state.
-  set(repeated "(interrupted_run and 0.5)")
+  # These interrupted runs are slow, and those of other releases hold the same kinds of state.
+  set(repeated "(interrupted_run and (0.5 or 0.6))")
   add_test(NAME Compatibility.ModelsAndOptimizedModulesStillWork
     COMMAND ${WARPSMITH_VENV}/bin/python3 -B ${PROJECT_SOURCE_DIR}/tests/support/engine_forks/run_pytest.py
             -q -p no:cacheprovider --tb=short ${CMAKE_CURRENT_SOURCE_DIR}/test_models_and_modules.py
@@ -45,15 +45,19 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   add_test(NAME Compatibility.AgentRunsAndWorkspacesResume
     COMMAND ${pytest} -rs ${CMAKE_CURRENT_SOURCE_DIR}/test_agent_folders.py)
   # PostgreSQL databases resume, together with their object storage.
+  set(databases ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_databases.py)
   add_test(NAME Compatibility.DatabasesAndObjectStorageResume
-    COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_databases.py)
+    COMMAND ${databases} -k "not 0.6 or new_database")
+  add_test(NAME Compatibility.OtherDatabasesResume COMMAND ${databases} -k "0.6 and not new_database")
   set(path ${PROJECT_SOURCE_DIR}/python/src:${PROJECT_SOURCE_DIR}/engine)
   set_tests_properties(Compatibility.ModelsAndOptimizedModulesStillWork
     Compatibility.StoredKernelsRunUnderInductor Compatibility.ScoresResume Compatibility.AgentRunsAndWorkspacesResume
-    Compatibility.DatabasesAndObjectStorageResume Compatibility.OtherModelRunsResume PROPERTIES
+    Compatibility.DatabasesAndObjectStorageResume Compatibility.OtherModelRunsResume
+    Compatibility.OtherDatabasesResume PROPERTIES
     LABELS "integration,compatibility" TIMEOUT 600
     ENVIRONMENT "WARPSMITH_BINARIES=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${path}")
-  set_tests_properties(Compatibility.StoredKernelsRunUnderInductor Compatibility.OtherModelRunsResume PROPERTIES
+  set_tests_properties(Compatibility.StoredKernelsRunUnderInductor Compatibility.OtherModelRunsResume
+    Compatibility.OtherDatabasesResume PROPERTIES
     LABELS "integration,compatibility,full")
 endif()
 

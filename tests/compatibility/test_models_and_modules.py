@@ -1,6 +1,6 @@
 """Today's programs use earlier releases' language-model runs, `optimize` folders and kernel stores.
 
-Tests with `inductor` in their name, and the interrupted run of 0.5, are labelled `full`.
+Tests with `inductor` in their name, and some interrupted runs, are labelled `full`.
 """
 
 import importlib.util

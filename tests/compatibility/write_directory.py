@@ -215,7 +215,7 @@ def record_visible_work(system: System, expected: dict[str, Any]) -> None:
 
 
 def add_operator_state(system: System, expected: dict[str, Any]) -> None:
-    system.command("quota", "vision", "--min", "1", "--cap", "2", "--weight", "3")
+    system.command("quota", "vision", "--min=1", "--cap=2", "--weight=3", "--max-priority=normal")
     paused = submit(system, "paused", 48, suites=["packed.yaml"], tenant="vision", priority="low")
     system.command("pause", str(paused))
     assert system.rows("SELECT pack FROM run_packs WHERE run = ?", paused)

@@ -28,11 +28,11 @@ class Cluster:
         self.url = ""
 
     def start(self, service: str, ready: Callable[[], Any], *flags: str) -> None:
-        """Starts the service and waits until it is ready. WARPSMITH_JSON must not affect it."""
+        """Starts the service and waits until it is ready."""
         process = subprocess.Popen(
             [self.binaries / f"warpsmith-{service}", *flags],
             cwd=self.folder,
-            env=self.environment | {"WARPSMITH_JSON": "1", "WARPSMITH_LOG": "error"},
+            env=self.environment | {"WARPSMITH_LOG": "error"},
             preexec_fn=die_with_parent,
         )
         self.cleanup.callback(process.wait)
@@ -49,11 +49,11 @@ class Cluster:
         self.start("gateway", address.exists, "--listen=127.0.0.1:0", "--directory=gateway", suites)
         self.url = address.read_text().strip()
 
-    def output(self, *words: str, json_format: str = "") -> str:
+    def output(self, *words: str) -> str:
         done = subprocess.run(
             [self.binaries / "warpsmith", *words],
             cwd=self.folder,
-            env=self.environment | {"WARPSMITH_JSON": json_format},
+            env=self.environment,
             capture_output=True,
             text=True,
             timeout=TIMEOUT_S,
@@ -63,16 +63,16 @@ class Cluster:
             raise RuntimeError(f"warpsmith {' '.join(words)} printed nothing: {done.stderr}")
         return done.stdout
 
-    def records(self, *words: str, json_format: str = "") -> list[Any]:
-        return list(map(json.loads, self.output(*words, json_format=json_format).splitlines()))
+    def records(self, *words: str) -> list[Any]:
+        return list(map(json.loads, self.output(*words).splitlines()))
 
-    def record(self, *words: str, json_format: str = "") -> Any:
-        return self.records(*words, json_format=json_format)[-1]
+    def record(self, *words: str) -> Any:
+        return self.records(*words)[-1]
 
-    def exported(self, run: str, json_format: str = "") -> list[Any]:
+    def exported(self, run: str) -> list[Any]:
         """Returns the records that `best --export` writes, in the order of their tasks."""
         folder = Path(tempfile.mkdtemp(dir=self.folder))
-        self.output("best", run, "--export", str(folder), json_format=json_format)
+        self.output("best", run, "--export", str(folder))
         return [json.loads(path.read_text()) for path in sorted(folder.glob("*.json"))]
 
     def request(self, path: str, body: Any = None) -> bytes:

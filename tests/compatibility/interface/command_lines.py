@@ -1,7 +1,7 @@
 """Lists command lines that `warpsmith` accepts, and checks that it still accepts them.
 
-The check reads no help text. `warpsmith` rejects a bad WARPSMITH_JSON after it has parsed its
-arguments and before it runs the command, so that error proves that a command line is valid.
+The check reads no help text. It puts an unknown flag before each line. `warpsmith` names all words
+that it does not understand, after it has parsed the others, and then runs no command.
 """
 
 import os
@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 PREFIX = "command warpsmith "
-BAD_FORMAT = "parse-only"
+UNKNOWN_FLAG = "--parse-only"
 TIMEOUT_S = 60
 
 
@@ -43,7 +43,7 @@ def run(program: Path, words: list[str]) -> subprocess.CompletedProcess[str]:
         return subprocess.run(
             [program, *words],
             cwd=folder,
-            env=environment | {"WARPSMITH_JSON": BAD_FORMAT},
+            env=environment,
             stdin=subprocess.DEVNULL,
             capture_output=True,
             text=True,
@@ -53,24 +53,24 @@ def run(program: Path, words: list[str]) -> subprocess.CompletedProcess[str]:
 
 
 def is_accepted(program: Path, line: str) -> bool:
-    done = run(program, line.split())
     if line in ("-h", "--help", "--version"):
-        return done.returncode == 0
-    return done.returncode == 2 and BAD_FORMAT in done.stderr
+        return run(program, [line]).returncode == 0
+    done = run(program, [UNKNOWN_FLAG, *line.split()])
+    return done.returncode == 2 and done.stderr.startswith(f"Not understood: {UNKNOWN_FLAG}\n")
 
 
 def accepted(program: Path, items: Iterable[str]) -> dict[str, str]:
     """Returns the `command` items whose command lines the program accepts."""
-    # Without this guard, a program that ignores the variable would execute every command.
+    # Without this guard, a program that ignores the flag would execute every command.
     if not is_accepted(program, "lint --static x"):
-        raise RuntimeError(f"{program} must reject a bad WARPSMITH_JSON before it runs a command")
+        raise RuntimeError(f"{program} must reject an unknown flag before it runs a command")
     lines = {item.removeprefix(PREFIX) for item in items if item.startswith(PREFIX)}
     return {PREFIX + line: "" for line in sorted(lines) if is_accepted(program, line)}
 
 
 def arguments_in(help_text: str) -> Iterator[Argument]:
     """Yields the arguments in CLI11's help, as in `  -o,--out TEXT:{a,b} REQUIRED  Purpose`."""
-    row = r"^  (-[-\w,]+|[\w-]+(?= (?:TEXT|U?INT|FLOAT|REQUIRED)))(\S*(?: \S+)*)"
+    row = r"^  (-[-\w,]+|[\w-]+(?= (?:TEXT|U?INT|FLOAT|REQUIRED|:\{)))(\S*(?: \S+)*)"
     for names, notes in re.findall(row, help_text, re.MULTILINE):
         if choices := re.search(r"(?:TEXT\S*| ):\{(.*?)\}", notes):
             values = choices[1].split(",")

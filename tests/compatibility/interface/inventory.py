@@ -22,6 +22,23 @@ def write(path: Path, inventory: Inventory, comment: str) -> None:
     path.write_text("\n".join([f"# {comment}", *lines, ""]))
 
 
+def only_documented(inventory: Inventory, manual: str) -> Inventory:
+    """Drops the Python names and JSON members that the manual's code spans and blocks lack."""
+    code = re.findall(r"```.*?```|`[^`]+`", manual, re.DOTALL)
+    words = set(re.findall(r"\w+", " ".join(code)))
+
+    def is_documented(name: str) -> bool:
+        kind, _, path = name.partition(" ")
+        if kind == "json":
+            path = re.sub(r"^(\(.*?\)|\w+)", "", path)  # This drops the command or the record.
+        elif kind != "python" and not (kind == "required" and path.startswith("warpsmith.")):
+            return True
+        parts = re.findall(r"\w+", path.partition(" extends ")[0])
+        return all(part in words or part.startswith("__") for part in parts)
+
+    return {name: value for name, value in inventory.items() if is_documented(name)}
+
+
 def look_up(name: str, inventory: Inventory) -> str | None:
     """Returns the item's type, or None if it is missing. A JSON path may lead through records."""
     if name in inventory:

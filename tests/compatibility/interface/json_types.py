@@ -13,7 +13,7 @@ Schema = dict[str, Any]
 JSON_TYPES = {bool: "boolean", int: "integer", float: "number", str: "string"}
 NUMBER_MAP = {"type": "object", "additionalProperties": {"type": "number"}}
 NUMBER_ARRAY = {"type": "array", "items": {"type": "number"}}
-# The OpenAPI document omits these members of release 0.1, and a sample cannot reveal their types:
+# The OpenAPI document omits these members, and a sample cannot reveal their types:
 # the maps' keys are data, and the simulated device leaves the arrays empty.
 UNDECLARED = {
     "dims": NUMBER_MAP,

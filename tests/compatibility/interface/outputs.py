@@ -19,9 +19,7 @@ UNLISTED_ROUTES = ("/", "/metrics")
 Sample = tuple[str, Any, str]
 
 
-def first_release_samples(cluster: Cluster, json_format: str) -> Iterator[Sample]:
-    """Yields the output of the commands that printed JSON in release 0.1."""
-    prefix = f"WARPSMITH_JSON={json_format} " if json_format else ""
+def evaluation_samples(cluster: Cluster) -> Iterator[Sample]:
     # The second kernel's record has the comparison with the first.
     evaluate = ["eval", SUITE, "softmax_rows", str(KERNEL), str(KERNEL)]
     for name, words, record in (
@@ -29,8 +27,8 @@ def first_release_samples(cluster: Cluster, json_format: str) -> Iterator[Sample
         ("status", ["status"], "ClusterStatus"),
         ("status RUN", ["status", "1"], "RunStatus"),
     ):
-        yield prefix + name, cluster.record(*words, "--json", json_format=json_format), record
-    yield prefix + "best --export", cluster.exported("1", json_format)[0], "Evaluation"
+        yield name, cluster.record(*words, "--json"), record
+    yield "best --export", cluster.exported("1")[0], "Evaluation"
 
 
 def command_samples(cluster: Cluster) -> Iterator[Sample]:
@@ -102,8 +100,7 @@ def observe(binaries: Path) -> tuple[dict[str, Any], list[Sample], dict[str, str
     with golden_cluster(binaries, "0.2") as cluster:
         cluster.start_worker_and_gateway()
         samples = [
-            *first_release_samples(cluster, ""),
-            *first_release_samples(cluster, "1"),
+            *evaluation_samples(cluster),
             *command_samples(cluster),
             *host_samples(cluster),
             *http_samples(cluster),

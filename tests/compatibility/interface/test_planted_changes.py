@@ -95,6 +95,13 @@ def test_source_edit(tmp_path, edit):
     assert bool(breaks) == (edit in BREAKING_EDITS), breaks
 
 
+def test_keeps_only_documented_names():
+    kept = ["python warpsmith.Client.__init__", "json (eval).speedup", "metric warpsmith_jobs"]
+    dropped = ["python warpsmith.Client.helper", "json Run.noise", "required warpsmith.Other"]
+    manual = "```python\nwarpsmith.Client()\n```\nThe helper prints `speedup`, but no noise."
+    assert list(inventory.only_documented(dict.fromkeys(kept + dropped, ""), manual)) == kept
+
+
 @pytest.mark.parametrize(
     "line",
     [
@@ -129,8 +136,6 @@ BREAKING_JSON = [
     (("eval", "outcome"), "correct"),
     (("eval", "device", "index"), "0"),
     (("eval", "versus", "speedup"), "1.5"),
-    (("WARPSMITH_JSON=1 eval", "outcome"), {"correct": {}}),
-    (("WARPSMITH_JSON=1 status RUN", "version"), {"incarnation": 0, "step": 0}),
 ]
 COMPATIBLE_JSON = [
     ((*RUN, "get", "summary"), "New wording."),

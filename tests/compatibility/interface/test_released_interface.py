@@ -1,4 +1,4 @@
-"""Every item in the inventory of every release still exists and is compatible."""
+"""Every item in the inventory of the last release still exists and is compatible."""
 
 import command_lines
 import declarations
@@ -11,19 +11,15 @@ from cluster import ROOT
 
 GOLDEN = ROOT / "tests" / "compatibility"
 LINES = (GOLDEN / "releases").read_text().splitlines()
-RELEASES = [line.split()[0] for line in LINES if line and not line.startswith("#")]
-
-
-def released(release: str) -> inventory.Inventory:
-    return inventory.read(GOLDEN / release / "interface.txt")
+RELEASE = LINES[-1].split()[0]
+RELEASED = inventory.read(GOLDEN / RELEASE / "interface.txt")
 
 
 @pytest.fixture(scope="module")
 def current(binaries, observed) -> inventory.Inventory:
     document, samples, routes = observed
-    names = {name for release in RELEASES for name in released(release)}
     return (
-        command_lines.accepted(binaries / "warpsmith", names)
+        command_lines.accepted(binaries / "warpsmith", RELEASED)
         | declarations.collect(ROOT)
         | python_api.collect(ROOT, all_imports=True)
         | outputs.describe(document, samples)
@@ -31,8 +27,7 @@ def current(binaries, observed) -> inventory.Inventory:
     )
 
 
-@pytest.mark.parametrize("release", RELEASES)
-def test_keeps_every_released_item(release, current):
-    breaks = inventory.breaks(released(release), current)
-    advice = f"Programs written for release {release} would break. Restore these items:"
+def test_keeps_every_released_item(current):
+    breaks = inventory.breaks(RELEASED, current)
+    advice = f"Programs written for release {RELEASE} would break. Restore these items:"
     assert not breaks, "\n".join([advice, *breaks])

@@ -31,6 +31,8 @@ def main() -> None:
         | python_api.collect(ROOT)
         | outputs.collect(binaries)
     )
+    pages = [ROOT / "README.md", ROOT / "python/README.md", *(ROOT / "docs").rglob("*.md")]
+    items = inventory.only_documented(items, "\n".join(page.read_text() for page in pages))
     path.parent.mkdir(parents=True, exist_ok=True)
     inventory.write(path, items, f"The public interface of release {arguments.release.name}.")
     print(f"Wrote {len(items)} items to {path}.")
