@@ -28,15 +28,6 @@ TEST_F(WorkerStory, StopsWhenItIsRefused) {
   EXPECT_TRUE(core_.Step(now_ + 1h, TimePassed{}).empty());
 }
 
-TEST_F(WorkerStory, NamesBothProtocolsWhenAnEarlierCoordinatorRefusesIt) {
-  Hear(Refused{.why = "the words of that release", .protocol_version = 0});
-  ASSERT_TRUE(exit_);
-  EXPECT_EQ(exit_->status, 2);
-  for (const char* part :
-       {"the worker uses protocol 3", "the coordinator uses protocol 2", "upgrade the coordinator"})
-    EXPECT_NE(exit_->why.find(part), std::string::npos) << exit_->why;
-}
-
 TEST_F(WorkerStory, NamesWhatItHoldsWhenTheCoordinatorRestarted) {
   Welcome();
   Assign(5, Rollout(0, 2));

@@ -48,6 +48,15 @@ TEST_F(WorkerStory, OneEpisodeThatKillsThePolicyFailsAloneAndTheOthersGoOn) {
   EXPECT_EQ(evaluate_.size(), 3u);
 }
 
+TEST_F(WorkerStory, NamesBothProtocolsWhenAnEarlierCoordinatorRefusesIt) {
+  Hear(Refused{.why = "the words of that release", .protocol_version = 0});
+  ASSERT_TRUE(exit_);
+  EXPECT_EQ(exit_->status, 2);
+  for (const char* part :
+       {"the worker uses protocol 3", "the coordinator uses protocol 2", "upgrade the coordinator"})
+    EXPECT_NE(exit_->why.find(part), std::string::npos) << exit_->why;
+}
+
 TEST_F(WorkerStory, ATaskOfALaterReleaseFailsEveryJobThatNeedsItAndReachesNoPolicy) {
   Welcome();
   Task later{.id = TaskId("s/later")};
