@@ -170,6 +170,7 @@ def test_metrics_count_the_tokens_of_a_reply(client: httpx.Client) -> None:
     before, usage, after = read(), chat(client)["usage"], read()
     assert {name: after[name] - before[name] for name in after} == {
         "vllm:num_requests_running": 0,
+        "vllm:num_requests_waiting": 0,
         "vllm:prompt_tokens_total": usage["prompt_tokens"],
         "vllm:generation_tokens_total": usage["completion_tokens"],
     }

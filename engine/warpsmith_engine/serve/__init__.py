@@ -10,7 +10,7 @@ Routes:
         Returns 200 with an empty body, whether or not the model is loaded.
     GET /metrics
         Returns `vllm:prompt_tokens_total` and `vllm:generation_tokens_total` of finished replies,
-        and `vllm:num_requests_running`, which includes waiting requests, in Prometheus' format.
+        `vllm:num_requests_running` and `vllm:num_requests_waiting`, in Prometheus' format.
     GET /v1/models
         Lists NAME and the loaded adapters.
     POST /v1/chat/completions

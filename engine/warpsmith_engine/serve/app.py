@@ -67,8 +67,10 @@ class Api:
         return Response()
 
     async def _metrics(self, request: Request) -> Response:
+        running = min(len(self._under_way), self._options.max_batch)
         metrics = [
-            ("num_requests_running", "gauge", len(self._under_way)),
+            ("num_requests_running", "gauge", running),
+            ("num_requests_waiting", "gauge", len(self._under_way) - running),
             ("prompt_tokens_total", "counter", self._prompt_tokens),
             ("generation_tokens_total", "counter", self._generated_tokens),
         ]
