@@ -49,7 +49,8 @@ void AssignmentHandler::On(AssignJob&& assign) {
   if (state_.drain_deadline)
     return outbox_.Send(JobFailed{assign.job, assign.fence, InfrastructureKind::kWorkerLost,
                                   "the worker is draining", false, true});
-  if (state_.jobs.size() >= state_.options.capacity + kCapacitySlack) {
+  if (state_.jobs.size() >=
+      state_.options.capacity + state_.options.sampling_credits + kCapacitySlack) {
     return refuse(InfrastructureKind::kInternal, "the worker is at capacity");
   }
   if (assign.device_index < 0 ||

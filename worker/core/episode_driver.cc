@@ -199,20 +199,22 @@ void EpisodeDriver::Tell(WorkerJob& job, EpisodeWork& work, Steps steps) {
   outbox_.Ask(std::move(message));
 }
 
-void EpisodeDriver::AskStore(EpisodeWork& work, WorkerMessage request) {
+void EpisodeDriver::AskStore(JobId job, EpisodeWork& work, WorkerMessage request) {
   if (state_.now < work.ask_again || !state_.link.registered()) return;
-  const auto pages = std::count_if(state_.jobs.begin(), state_.jobs.end(), [&](const auto& item) {
-    const EpisodeWork* other = item.second.episode();
-    return other != nullptr && other->ask_again > state_.now;
+  std::erase_if(asking_store_, [&](JobId id) {
+    const auto found = state_.jobs.find(id);
+    const EpisodeWork* other = found != state_.jobs.end() ? found->second.episode() : nullptr;
+    return other == nullptr || other->ask_again <= state_.now;
   });
-  if (pages >= kPagesAtOnce) return;
+  if (std::ssize(asking_store_) >= kPagesAtOnce) return;
+  asking_store_.insert(job);
   outbox_.Send(std::move(request));
   work.ask_again = state_.now + state_.options.resend_after;
 }
 
 bool EpisodeDriver::CatchUp(WorkerJob& job, EpisodeWork& work) {
   if (!work.archive && ArchiveSizeOf(work.job.policy) > 0) {
-    AskStore(work, AskArchive{job.id});
+    AskStore(job.id, work, AskArchive{job.id});
     return false;
   }
   if (!work.open) {
@@ -225,7 +227,7 @@ bool EpisodeDriver::CatchUp(WorkerJob& job, EpisodeWork& work) {
     work.ask_again = state_.now;
   }
   if (work.told < work.log.first()) {  // only the coordinator has these
-    AskStore(work, AskSteps{work.job.id, work.told});
+    AskStore(job.id, work, AskSteps{work.job.id, work.told});
     return false;
   }
   Steps steps;

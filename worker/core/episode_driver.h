@@ -1,6 +1,8 @@
 // Asks the policy for the moves of episodes, and restores its view of them after a restart.
 #pragma once
 
+#include <set>
+
 #include "worker/core/job_lifecycle.h"
 #include "worker/core/weights_loader.h"
 #include "worker/core/worker_outbox.h"
@@ -26,7 +28,7 @@ class EpisodeDriver {
  private:
   void Tell(WorkerJob& job, EpisodeWork& work, Steps steps);
   // Sends a request that the store answers, unless it is too early or too many are unanswered.
-  void AskStore(EpisodeWork& work, WorkerMessage request);
+  void AskStore(JobId job, EpisodeWork& work, WorkerMessage request);
   // Returns whether the policy has the whole episode. Otherwise it requests what is missing.
   bool CatchUp(WorkerJob& job, EpisodeWork& work);
 
@@ -35,6 +37,7 @@ class EpisodeDriver {
   JobLifecycle& lifecycle_;
   WorkerTaskCache& tasks_;
   WeightsLoader& loader_;
+  std::set<JobId> asking_store_;  // These jobs may have an unanswered request.
 };
 
 }  // namespace warpsmith

@@ -29,7 +29,10 @@ struct WorkerEventRouter {
     parts.state.link.Heard(parts.state.now);
     std::visit(*this, std::move(event.message));
   }
-  void operator()(const WelcomeWorker& message) const { parts.registration.On(message); }
+  void operator()(const WelcomeWorker& message) const {
+    parts.registration.On(message);
+    parts.server_load.SendAgain();
+  }
   void operator()(const Refused& message) const { parts.registration.On(message); }
   void operator()(const Unknown& message) const { parts.registration.On(message); }
   void operator()(const HeartbeatReply& message) const { parts.registration.On(message); }
@@ -50,7 +53,10 @@ struct WorkerEventRouter {
     parts.state.wall_clock_ms = event.wall_clock_ms;
     std::visit(*this, std::move(event.message));
   }
-  void operator()(Move&& reply) const { parts.episodes.On(std::move(reply)); }
+  void operator()(Move&& reply) const {
+    if (reply.servers) parts.server_load.On(*reply.servers);
+    parts.episodes.On(std::move(reply));
+  }
   void operator()(const WeightsLoaded& reply) const { parts.loader.On(reply); }
 
   WorkerCoreParts& parts;
@@ -61,6 +67,7 @@ void PollWorkerParts(WorkerCoreParts& parts) {
   Agenda& agenda = parts.state.agenda;
   agenda.Wake(parts.state.now);
   parts.registration.Poll();
+  parts.server_load.Poll();
   parts.tasks.Poll();
   parts.leases.Poll();
   parts.loader.PollLoad();

@@ -64,7 +64,8 @@ struct WorkerCoreOptions {
   std::string place;  // host and folder: the same in each of its lives
   std::vector<DeviceFacts> devices;
   std::vector<std::string> policies;
-  uint32_t capacity = 32;                                       // jobs held at once
+  uint32_t capacity = 32;         // jobs held at once
+  uint32_t sampling_credits = 0;  // It holds this many more episodes of trained language models.
   Duration register_retry = std::chrono::milliseconds(250);     // doubles up to sixteen times
   Duration resend_after = std::chrono::seconds(2);              // unacknowledged results
   size_t resend_burst = 32;                                     // results resent in one Step

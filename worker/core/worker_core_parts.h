@@ -6,6 +6,7 @@
 #include "worker/core/assignment_handler.h"
 #include "worker/core/evaluation_driver.h"
 #include "worker/core/lease_keeper.h"
+#include "worker/core/server_load_reporter.h"
 #include "worker/core/worker_registration.h"
 
 namespace warpsmith {
@@ -25,6 +26,7 @@ struct WorkerCoreParts {
   WorkerRegistration registration{state, outbox, lifecycle, tasks};
   AssignmentHandler assignments{state, outbox, lifecycle, tasks};
   LeaseKeeper leases{state, outbox, lifecycle};
+  ServerLoadReporter server_load{state, outbox};
   WeightsLoader loader{state, outbox};
   EpisodeDriver episodes{state, outbox, lifecycle, tasks, loader};
   EvaluationDriver evaluations{state, outbox, lifecycle, drain, episodes};

@@ -91,7 +91,8 @@ void WorkerRegistration::Register() {
                          .credits = state_.options.capacity,
                          .place = state_.options.place,
                          .lacks = state_.options.lacks,
-                         .node = state_.options.node};
+                         .node = state_.options.node,
+                         .sampling_credits = state_.options.sampling_credits};
   offered_.clear();
   for (const auto& [id, job] : state_.jobs) {
     // One that still waits for its task knows it by a number that may be of an earlier life.

@@ -22,7 +22,8 @@ Result<ConfigAction> LoadConfig(int argc, const char* const* argv, WorkerConfig*
       "device", &config->device,
       {.purpose = "auto (every GPU, else the host), cuda, host, or simulated", .required = true});
   table.Add("capacity", &config->capacity,
-            {.purpose = "episodes and evaluation jobs held at once, at most 1024; 0: 32 per GPU",
+            {.purpose = "episodes and evaluation jobs held at once, at most 1024; 0: 32 per GPU, "
+                        "and as many more episodes of a trained model as fill its servers",
              .least = 0,
              .most = 1024});
   table.Add("reserved_gpus", &config->reserved_gpus,

@@ -1,6 +1,7 @@
 #include "worker/shell/worker.h"
 
 #include <fmt/format.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -47,6 +48,18 @@ Duration LongestListedTimeout(const std::string& models) {
   for (const auto& [name, model] : LoadModels(models, {.samples = false}).value_or(ModelList()))
     longest = std::max(longest, model.timeout);
   return longest;
+}
+
+// Returns how many episodes of trained models the worker holds beside its capacity. Each has a
+// connection in the policy's process, which gets the same limit of open files as this one.
+uint32_t SamplingCredits(const WorkerConfig& config, int devices) {
+  constexpr rlim_t kPerDevice = 1024;
+  constexpr rlim_t kMost = 8192;
+  if (config.capacity > 0 || config.models.empty()) return 0;
+  rlimit files{RLIM_INFINITY, RLIM_INFINITY};
+  ::getrlimit(RLIMIT_NOFILE, &files);
+  return static_cast<uint32_t>(
+      std::min({kPerDevice * static_cast<rlim_t>(devices), kMost, files.rlim_max / 2}));
 }
 
 // What a worker keeps in these folders is emptied when it starts. Where no worker has lived yet,
@@ -242,6 +255,7 @@ Result<Exit> RunWorkerProcess(const WorkerConfig& config, StopSignals& signals) 
                  .policies = policies,
                  .capacity = static_cast<uint32_t>(
                      config.capacity > 0 ? config.capacity : kCapacityPerDevice * devices),
+                 .sampling_credits = SamplingCredits(config, devices),
                  .longest_answer =
                      config.models.empty() ? WorkerCoreOptions().longest_answer : kLongestThought,
                  .listed_reply_timeout = listed_reply_timeout,
