@@ -6,6 +6,7 @@
 #include "common/model/policy_kind.h"
 #include "common/runtime/child_flags.h"
 #include "common/runtime/log.h"
+#include "common/runtime/subprocess.h"
 #include "generator/aten/shell/default_kernels.h"
 #include "policy/agent/agent_policy.h"
 #include "policy/grammar/families.h"
@@ -64,12 +65,15 @@ int main(int argc, char** argv) {
                                   {"why", start.error().message}});
     return warpsmith::ExitStatus(start.error().code);
   }
+  warpsmith::RaiseLimitOfOpenFiles();  // Each open request holds a connection.
   warpsmith::FrameSocket parent(std::move(start->parent));
   warpsmith::ModelRoom models(start->models, start->devices);
   const warpsmith::Status served = warpsmith::ServePolicies(
-      parent, [&](const warpsmith::PolicySpec& spec, warpsmith::Policy::Answer answer) {
+      parent,
+      [&](const warpsmith::PolicySpec& spec, warpsmith::Policy::Answer answer) {
         return warpsmith::Make(spec, std::move(answer), models);
-      });
+      },
+      [&](const warpsmith::PolicySpec& spec) { return models.LoadOf(spec); });
   if (served) return 0;
   warpsmith::LogError("stopped", {{"why", served.error().message}});
   return warpsmith::ExitStatus(served.error().code);

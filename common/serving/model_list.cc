@@ -101,8 +101,11 @@ class Reader {
       Problem(fmt::format("dialect: '{}' is not one of {}, embedded", dialect, DialectNames()));
     if (server.dialect != nullptr) server.field_names = ReadFieldNames(table, *server.dialect);
     server.model = Text(table, "model");
-    server.concurrency = static_cast<int>(
-        Number(table, "concurrency", (server.embedded ? 64 : 16) * use_.devices, 1, 4096));
+    const bool follows_load =
+        !base.empty() && server.dialect != nullptr && !server.dialect->adapter_field.empty();
+    if (table.contains("concurrency") || !follows_load)
+      server.concurrency =
+          static_cast<int>(Number(table, "concurrency", 16 * use_.devices, 1, 4096));
     constexpr auto kSecond = std::chrono::duration<double>(1);
     server.timeout = Seconds(Number(table, "timeout_s", kBaseReplyTimeout / kSecond, 0.01,
                                     kLongestReplyTimeout / kSecond));

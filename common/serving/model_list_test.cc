@@ -204,6 +204,7 @@ TEST_F(ModelListTest, ScalesTheDefaultConcurrencyWithGpusAndListsAssignedOnes) {
   const auto models = LoadModels(folder_.path() / "models.toml", {.devices = 8});
   EXPECT_EQ(models->at("a").concurrency, 128);
   EXPECT_EQ(models->at("b").concurrency, 3);
+  EXPECT_EQ(models->at("c").concurrency, std::nullopt) << "it follows its servers' load";
   EXPECT_EQ(models->at("c").replicas.size(), 2U);
   EXPECT_THAT(AssignedGpus(*models), testing::ElementsAre(0, 1, 5));
 }

@@ -232,7 +232,7 @@ void AgentSession::CallModel(AgentEndpoint::Request request) {
     };
   run_.sampler->Send(
       {question_->id, question_->oldest_version, replicas_, std::move(prompt), run_.dialect,
-       request.api_headers, std::move(observer)},
+       request.api_headers, std::move(observer), cached_replica_},
       [post](Result<ModelSampler::Sample> sample) {
         post([&](Mailbox::CallProgress& progress) { progress.sample = std::move(sample); });
       });

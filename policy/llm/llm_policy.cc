@@ -201,7 +201,11 @@ void LlmPolicy::Ask(const AskMove& question) {
     if (question.submits_starter && !episode.ShownStarter().empty())
       return Finish(*desk_, request, StarterMove(episode, question));
   }
-  sampler_->Send({question.id, question.oldest_version, episode.replicas, request.prompt},
+  sampler_->Send({.id = question.id,
+                  .oldest = question.oldest_version,
+                  .replicas = episode.replicas,
+                  .prompt = request.prompt,
+                  .cached = episode.cached},
                  [desk = desk_, request](Result<ModelSampler::Sample> sample) {
                    const std::lock_guard lock(desk->mutex);
                    Answered(*desk, request, std::move(sample));

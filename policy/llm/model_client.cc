@@ -18,6 +18,8 @@ namespace warpsmith {
 namespace {
 
 constexpr int kIdleMs = 60'000;  // a new question wakes the thread
+constexpr Duration kLoadPollTimeout = std::chrono::seconds(10);
+constexpr size_t kMostLoadBytes = 16 << 20;
 constexpr Duration kLongestRetryAfter = std::chrono::minutes(5);
 constexpr Duration kAvoidReplica = std::chrono::seconds(10);  // after it was unavailable
 constexpr int64_t kUnlimitedReplyTokens =
@@ -62,6 +64,7 @@ struct ModelClient::Question {
   // Of the try that is on its way; the client's thread alone touches them.
   std::optional<HttpTransfer> transfer;
   const Replica* replica = nullptr;
+  size_t replica_index = 0;
   std::string received;
   bool too_large = false;
   int timeouts = 0;
@@ -76,40 +79,73 @@ struct ModelClient::Question {
 };
 
 struct ModelClient::Loop {
+  struct LoadPoll {
+    const ModelServer* server = nullptr;
+    size_t replica = 0;
+    std::string received = {};
+    std::optional<HttpTransfer> transfer = {};
+  };
+
   CURLM* multi = curl_multi_init();
   std::map<CURL*, std::shared_ptr<Question>> open;
-  std::map<const Replica*, int> open_at;
+  std::map<CURL*, std::unique_ptr<LoadPoll>> polls;
   std::map<const Replica*, TimePoint> avoided_until;
 
   ~Loop() {
     for (auto& [easy, question] : open) curl_multi_remove_handle(multi, easy);
+    for (auto& [easy, poll] : polls) curl_multi_remove_handle(multi, easy);
     open.clear();
+    polls.clear();
     curl_multi_cleanup(multi);
   }
-  // Returns the first replica that is not avoided, or else the one that has been avoided longest.
-  const Replica* Choose(const Question& question) {
-    const Replica* chosen = nullptr;
-    for (const size_t index : question.replicas) {
-      const Replica* replica = &question.server->replicas.at(index);
-      if (avoided_until[replica] <= Now()) return replica;
-      if (chosen == nullptr || avoided_until[replica] < avoided_until[chosen]) chosen = replica;
-    }
-    return chosen;
+  TimePoint AvoidedUntil(const Question& question, size_t replica) {
+    return avoided_until[&question.server->replicas.at(replica)];
   }
-  void Begin(const std::shared_ptr<Question>& question, const Replica* replica);
+  // Returns the replicas that are not avoided, or else the one that has been avoided longest.
+  std::vector<size_t> Candidates(const Question& question, TimePoint now) {
+    const auto until = [&](size_t replica) { return AvoidedUntil(question, replica); };
+    std::vector<size_t> candidates = question.replicas;
+    std::erase_if(candidates, [&](size_t replica) { return until(replica) > now; });
+    if (candidates.empty()) candidates.push_back(std::ranges::min(question.replicas, {}, until));
+    return candidates;
+  }
+  bool CanFailOver(const Question& question) {
+    return AvoidedUntil(question, Candidates(question, Now()).front()) <= Now();
+  }
+  void Begin(const std::shared_ptr<Question>& question, size_t replica_index);
+  void BeginPoll(const ModelServer& server, size_t replica);
   void End(CURL* easy) {
     const auto found = open.find(easy);
     curl_multi_remove_handle(multi, easy);
-    --open_at[found->second->replica];
     found->second->transfer.reset();
     open.erase(found);
   }
 };
 
-void ModelClient::Loop::Begin(const std::shared_ptr<Question>& question, const Replica* replica) {
+void ModelClient::Loop::BeginPoll(const ModelServer& server, size_t replica) {
+  auto poll = std::make_unique<LoadPoll>(&server, replica);
+  const HttpEndpoint& endpoint = server.replicas.at(replica).server;
+  const std::string path(FindLoadRoute(server.dialect->name)->path);
+  poll->transfer.emplace(
+      endpoint, UrlOfPath(endpoint, path), "", kLoadPollTimeout,
+      [](char* bytes, size_t one, size_t count, void* to) -> size_t {
+        auto& received = *static_cast<std::string*>(to);
+        if (received.size() > kMostLoadBytes) return 0;  // This ends the transfer.
+        received.append(bytes, one * count);
+        return one * count;
+      },
+      &poll->received);
+  CURL* easy = poll->transfer->easy();
+  curl_multi_add_handle(multi, easy);
+  polls[easy] = std::move(poll);
+}
+
+void ModelClient::Loop::Begin(const std::shared_ptr<Question>& question, size_t replica_index) {
   const ModelServer& server = *question->server;
+  const Replica* replica = &server.replicas.at(replica_index);
   if (!question->tries) question->tries.emplace(server.rules, Now());
   question->replica = replica;
+  question->replica_index = replica_index;
   question->received.clear();
   question->too_large = false;
   question->transfer.emplace(
@@ -130,7 +166,6 @@ void ModelClient::Loop::Begin(const std::shared_ptr<Question>& question, const R
   CURL* easy = question->transfer->easy();
   curl_multi_add_handle(multi, easy);
   open[easy] = question;
-  ++open_at[replica];
 }
 
 ModelClient::ModelClient() {
@@ -162,7 +197,12 @@ void ModelClient::Ask(uint64_t id, const ModelServer& server, std::vector<size_t
   question->done = std::move(done);
   {
     const std::lock_guard lock(mutex_);
-    questions_[id] = std::move(question);
+    const bool follows_load =
+        !server.training.base.empty() && FindLoadRoute(server.dialect->name) != nullptr;
+    pools_.try_emplace(
+        &server, ReplicaPool::Options{server.replicas.size(), server.concurrency, follows_load},
+        Now());
+    unsent_[id] = questions_[id] = std::move(question);
   }
   curl_multi_wakeup(loop_->multi);
 }
@@ -173,9 +213,85 @@ void ModelClient::Drop(uint64_t id) {
     const auto found = questions_.find(id);
     if (found == questions_.end()) return;
     found->second->dropped = true;
+    if (unsent_.erase(id) == 0) dropped_.push_back(found->second);
     questions_.erase(found);
   }
   curl_multi_wakeup(loop_->multi);
+}
+
+std::optional<ServerLoad> ModelClient::LoadOf(const ModelServer& server) {
+  const std::lock_guard lock(mutex_);
+  const auto pool = pools_.find(&server);
+  if (pool == pools_.end()) return std::nullopt;
+  ServerLoad load = pool->second.Load(static_cast<size_t>(std::ranges::count_if(
+      unsent_, [&](const auto& unsent) { return unsent.second->server == &server; })));
+  load.model = server.name;
+  return load;
+}
+
+void ModelClient::EndDropped() {
+  for (const std::shared_ptr<Question>& question : std::exchange(dropped_, {})) {
+    if (!question->transfer) continue;
+    pools_.at(question->server).Ended(question->replica_index, false);
+    loop_->End(question->transfer->easy());
+  }
+}
+
+TimePoint ModelClient::StartQuestions() {
+  const TimePoint now = Now();
+  TimePoint next = TimePoint::max();
+  for (auto unsent = unsent_.begin(); unsent != unsent_.end();) {
+    const std::shared_ptr<Question>& question = unsent->second;
+    ReplicaPool& pool = pools_.at(question->server);
+    std::optional<size_t> replica;
+    if (question->not_before > now)
+      next = std::min(next, question->not_before);
+    else
+      replica = pool.Choose(now, loop_->Candidates(*question, now),
+                            question->call.cached ? *question->call.cached : std::nullopt);
+    if (!replica) {
+      ++unsent;
+      continue;
+    }
+    pool.Started(*replica);
+    loop_->Begin(question, *replica);
+    unsent = unsent_.erase(unsent);
+  }
+  return next;
+}
+
+TimePoint ModelClient::StartPolls() {
+  const TimePoint now = Now();
+  TimePoint next = TimePoint::max();
+  for (auto& [server, pool] : pools_) {
+    for (size_t replica = 0; replica < server->replicas.size(); ++replica) {
+      if (const TimePoint due = pool.PollDue(replica).value_or(TimePoint::max()); due > now) {
+        next = std::min(next, due);
+        continue;
+      }
+      pool.PollStarted(now, replica);
+      loop_->BeginPoll(*server, replica);
+    }
+  }
+  return next;
+}
+
+void ModelClient::EndPoll(void* easy, bool answered) {
+  const std::unique_ptr<Loop::LoadPoll> poll = std::move(loop_->polls.extract(easy).mapped());
+  curl_multi_remove_handle(loop_->multi, easy);
+  ReplicaPool& pool = pools_.at(poll->server);
+  long status = 0;
+  curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
+  if (!answered || KindOfStatus(static_cast<int>(status)) == TryEnd::Kind::kAway)
+    return pool.PollFailed(poll->replica);
+  const LoadRoute& route = *FindLoadRoute(poll->server->dialect->name);
+  if (const std::optional<LoadReading> reading = ReadLoad(route, poll->received))
+    return pool.Polled(poll->replica, *reading);
+  if (pool.ReportsNoLoad(poll->replica))
+    LogInfo("server_load_unknown", {{"model", poll->server->name},
+                                    {"replica", poll->replica},
+                                    {"route", std::string(route.path)},
+                                    {"status", status}});
 }
 
 namespace {
@@ -243,19 +359,9 @@ void ModelClient::Run() {
     {
       const std::lock_guard lock(mutex_);
       if (stopping_) break;
-      for (const auto& [id, question] : questions_) {
-        if (question->transfer) continue;
-        if (question->not_before > Now())
-          next = std::min(next, question->not_before);
-        else if (const Replica* replica = loop.Choose(*question);
-                 loop.open_at[replica] < question->server->concurrency.value_or(1))
-          loop.Begin(question, replica);
-      }
-      std::vector<CURL*> dropped;
-      for (const auto& [easy, question] : loop.open)
-        if (question->dropped) dropped.push_back(easy);
-      for (CURL* easy : dropped) loop.End(easy);
-      if (!dropped.empty()) continue;  // there is room for others
+      EndDropped();
+      next = std::min(next, StartQuestions());
+      next = std::min(next, StartPolls());
     }
     int running = 0, left = 0;
     curl_multi_perform(loop.multi, &running);
@@ -264,6 +370,11 @@ void ModelClient::Run() {
       if (message->msg != CURLMSG_DONE) continue;
       ended_any = true;
       CURL* easy = message->easy_handle;
+      if (loop.polls.contains(easy)) {
+        const std::lock_guard lock(mutex_);
+        EndPoll(easy, message->data.result == CURLE_OK);
+        continue;
+      }
       const std::shared_ptr<Question> question = loop.open.at(easy);
       Ended ended = Judge(easy, message->data.result, question->too_large, question->received,
                           *question->call.dialect, question->replica->server.key);
@@ -274,11 +385,13 @@ void ModelClient::Run() {
       ended.why = WithoutKey(std::move(ended.why), question->replica->server.key);
       const bool away = ended.end.kind == TryEnd::Kind::kAway;
       if (away) loop.avoided_until[question->replica] = Now() + kAvoidReplica;
-      const bool fails_over = away && loop.avoided_until[loop.Choose(*question)] <= Now();
+      const bool fails_over = away && loop.CanFailOver(*question);
       loop.End(easy);
       AfterTry after;
       {
         const std::lock_guard lock(mutex_);
+        pools_.at(&server).Ended(question->replica_index, ended.reply.has_value());
+        if (ended.reply && question->call.cached) *question->call.cached = question->replica_index;
         if (question->dropped) continue;
         const auto replied = replied_.find(question->server);
         after = question->tries->After(
@@ -291,6 +404,7 @@ void ModelClient::Run() {
         if (is_busy && question->call.observer.retries) after = AfterTry::kAgain;
         if (question->has_streamed && after != AfterTry::kDone) after = AfterTry::kLost;
         question->not_before = Now() + (fails_over ? Duration() : question->tries->wait());
+        if (after == AfterTry::kAgain) unsent_[question->id] = question;
         if (after != AfterTry::kAgain) questions_.erase(question->id);
         if (after == AfterTry::kDone) replied_[question->server] = Now();
       }

@@ -1,6 +1,7 @@
-// Asks model servers, any number of questions at once, on a thread of its own: at most as many at a
-// replica as its `concurrency` says, in the order they came, tried again as core/tries.h says. A
-// question goes to the first of its replicas that has not just been unavailable.
+// Asks model servers, any number of questions at once, on a thread of its own. Questions start in
+// the order they came, at the replica that core/replica_pool.h chooses among those that have not
+// just been unavailable, and are tried again as core/tries.h says. The same thread polls the load
+// of the servers of models that can be trained.
 #pragma once
 
 #include <condition_variable>
@@ -9,12 +10,14 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <thread>
 #include <variant>
 #include <vector>
 
 #include "common/serving/model_list.h"
+#include "policy/llm/core/replica_pool.h"
 
 namespace warpsmith {
 
@@ -43,12 +46,17 @@ struct CallObserver {
   std::function<void(int status, Duration wait)> retries = {};
 };
 
+// Holds the replica that served an episode's last request, and so has its prefix in the cache. The
+// episode's requests share it, and only the client's thread uses its value.
+using CachedReplica = std::shared_ptr<std::optional<size_t>>;
+
 struct ReplicaCall {
   const Dialect* dialect = nullptr;
   std::string body;
   int64_t max_tokens = 0;
   std::vector<std::string> headers = {};  // Each is a whole line.
   CallObserver observer = {};
+  CachedReplica cached = {};  // It may be null.
 };
 
 class ModelClient {
@@ -69,17 +77,27 @@ class ModelClient {
            ReplicaCall call, Done done);
   // Its answer is not called once this has returned, unless it is being called just now.
   void Drop(uint64_t id);
+  // Returns nothing before the server's first question. Thread-safe.
+  [[nodiscard]] std::optional<ServerLoad> LoadOf(const ModelServer& server);
 
  private:
   struct Question;
   struct Loop;
 
   void Run();
+  // These need `mutex_`. The first two return when they are next due.
+  TimePoint StartQuestions();
+  TimePoint StartPolls();
+  void EndDropped();
+  void EndPoll(void* easy, bool answered);
 
   std::mutex mutex_;  // guards what follows
   bool stopping_ = false;
-  std::map<uint64_t, std::shared_ptr<Question>> questions_;  // in the order they came
-  std::map<const ModelServer*, TimePoint> replied_;          // when each last did
+  std::map<uint64_t, std::shared_ptr<Question>> questions_;
+  std::map<uint64_t, std::shared_ptr<Question>> unsent_;  // These are in the order they came.
+  std::vector<std::shared_ptr<Question>> dropped_;
+  std::map<const ModelServer*, ReplicaPool> pools_;
+  std::map<const ModelServer*, TimePoint> replied_;  // when each last did
 
   std::unique_ptr<Loop> loop_;
   std::thread thread_;

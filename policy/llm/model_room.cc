@@ -3,6 +3,7 @@
 #include <condition_variable>
 #include <mutex>
 
+#include "common/model/policy_kind.h"
 #include "common/runtime/log.h"
 #include "common/serving/http_call.h"
 
@@ -61,6 +62,12 @@ Result<const ModelServer*> ModelRoom::Find(const std::string& name) const {
 Result<const AgentEntry*> ModelRoom::Agent(const std::string& name) const {
   if (!agents_) return tl::unexpected(agents_.error());
   return FindAgent(*agents_, name);
+}
+
+std::optional<ServerLoad> ModelRoom::LoadOf(const PolicySpec& spec) {
+  if (spec.kind != kTrainedLlm) return std::nullopt;
+  const Result<const ModelServer*> server = Find(WordOf(spec, "model"));
+  return server ? client_.LoadOf(**server) : std::nullopt;
 }
 
 std::string ModelRoom::UpdateFailure(const ModelServer& server) const {

@@ -4,6 +4,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
@@ -13,6 +14,7 @@
 #include "common/serving/model_list.h"
 #include "policy/llm/model_client.h"
 #include "policy/llm/weight_updates.h"
+#include "schema/run.h"
 
 namespace warpsmith {
 
@@ -23,6 +25,8 @@ class ModelRoom {
 
   [[nodiscard]] Result<const ModelServer*> Find(const std::string& name) const;
   [[nodiscard]] Result<const AgentEntry*> Agent(const std::string& name) const;
+  // Returns the load of the servers of the model that the policy trains, or else nothing.
+  [[nodiscard]] std::optional<ServerLoad> LoadOf(const PolicySpec& spec);
   ModelClient& client() { return client_; }
   // Returns why a replica of the model lacks its trainer's newest checkpoint, or "".
   [[nodiscard]] std::string UpdateFailure(const ModelServer& server) const;

@@ -145,8 +145,12 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
       pending.pin = std::move(route->pin);
     }
     const Dialect* dialect = request.dialect != nullptr ? request.dialect : server.dialect;
-    ReplicaCall call{dialect, WriteRequest(*dialect, request.prompt), request.prompt.max_tokens,
-                     request.headers, request.observer};
+    ReplicaCall call{dialect,
+                     WriteRequest(*dialect, request.prompt),
+                     request.prompt.max_tokens,
+                     request.headers,
+                     request.observer,
+                     request.cached};
     pending.prompt_tokens = MostTokens(call.body);
     client.Ask(request.id, server, std::move(replicas), weights == nullptr, std::move(call),
                [self = shared_from_this(), pending](ModelAnswer answer, int timeouts) {

@@ -34,6 +34,7 @@ class ModelSampler {
     const Dialect* dialect = nullptr;  // The default is the model's.
     std::vector<std::string> headers = {};
     CallObserver observer = {};
+    CachedReplica cached = {};
   };
   struct Sample {
     ModelAnswer answer;

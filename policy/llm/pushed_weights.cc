@@ -99,7 +99,15 @@ std::optional<PushedWeights::Route> PushedWeights::RouteFor(
   if (!awaited || !route.problem.empty() || !oldest) return route;
   const std::optional<Loaded>& loaded = replicas_[*awaited].loaded;
   if (!loaded || loaded->weights.version < *oldest) return route;
-  return Route{.weights = loaded->weights, .replicas = {*awaited}, .pin = loaded->pin};
+  route = {.weights = loaded->weights, .pin = loaded->pin};
+  // A replica with a newer adapter may have skipped this one. A reply from full weights names them.
+  for (const size_t index : preferred)
+    if (const std::optional<Loaded>& other = replicas_[index].loaded;
+        other && (other->weights.version == loaded->weights.version ||
+                  (loaded->weights.kind != WeightsKind::kAdapter &&
+                   other->weights.version > loaded->weights.version)))
+      route.replicas.push_back(index);
+  return route;
 }
 
 void PushedWeights::Run(size_t replica, const std::stop_token& stop) {

@@ -97,6 +97,26 @@ TEST_F(PushedWeightsTest, AReplicaSamplesWithItsOldWeightsUntilTheSwap) {
   EXPECT_EQ(step_for(0, 1), 0U) << "the learner's restart may have lost its weights";
 }
 
+TEST_F(PushedWeightsTest, ARequestMaySpillToOtherReplicasDuringAnUpdate) {
+  Answer(0, {});
+  Answer(1, {});
+  const auto replicas = [&](uint64_t oldest) {
+    const auto route = weights_.RouteFor(std::array<size_t, 2>{0, 1}, PolicyVersion{1, oldest});
+    return route ? route->replicas : std::vector<size_t>();
+  };
+  for (const auto& [step, kind] :
+       {std::pair(2U, WeightsKind::kModel), {4U, WeightsKind::kAdapter}}) {
+    weights_.Follow({.version = {1, step}, .kind = kind});
+    Answer(0, {});
+    Answer(1, {});
+    weights_.Follow({.version = {1, step + 1}, .kind = kind, .staleness = 1});
+    EXPECT_THAT(replicas(step), ElementsAre(0, 1));
+    Answer(1, {});
+    EXPECT_EQ(replicas(step).size(), kind == WeightsKind::kModel ? 2U : 1U);
+    Answer(0, {});
+  }
+}
+
 TEST_F(PushedWeightsTest, OldWeightsAreNotUsedOnceAServerHasAnsweredWithoutThem) {
   Answer(0, {});
   weights_.Follow({.version = {1, 2}, .staleness = 1});

@@ -35,8 +35,9 @@ PolicyServer::Entry* PolicyServer::Find(RunId run, const PolicySpec& spec) {
     entries_.splice(entries_.begin(), entries_, found);
     return &entries_.front();
   }
-  auto policy =
-      make_(spec, [this](uint64_t id, Result<Generation> move) { Answered(id, std::move(move)); });
+  auto policy = make_(spec, [this, spec](uint64_t id, Result<Generation> move) {
+    Answered(spec, id, std::move(move));
+  });
   if (!policy) return nullptr;
   for (auto it = entries_.end(); entries_.size() >= max_runs_ && it != entries_.begin();)
     if (--it; it->open == 0) it = entries_.erase(it);
@@ -44,8 +45,11 @@ PolicyServer::Entry* PolicyServer::Find(RunId run, const PolicySpec& spec) {
   return &entries_.front();
 }
 
-void PolicyServer::Answered(uint64_t id, Result<Generation> move) {
-  if (move) return say_(Move{id, std::move(*move), ""});
+void PolicyServer::Answered(const PolicySpec& spec, uint64_t id, Result<Generation> move) {
+  if (move)
+    return say_(Move{.id = id,
+                     .generation = std::move(*move),
+                     .servers = load_of_ ? load_of_(spec) : std::nullopt});
   if (move.error().code == ErrorCode::kInvalidInput)
     return say_(Move{.id = id, .problem = move.error().message});
   if (move.error().code == ErrorCode::kUnavailable)
@@ -131,13 +135,17 @@ Status PolicyServer::Work() {
   return failed_;
 }
 
-Status ServePolicies(FrameSocket& parent, PolicyServer::MakePolicy make) {
+Status ServePolicies(FrameSocket& parent, PolicyServer::MakePolicy make,
+                     PolicyServer::LoadOf load_of) {
   std::mutex sending;
   std::atomic<bool> gone = false;
-  PolicyServer server(std::move(make), [&](const FromPolicy& message) {
-    const std::lock_guard lock(sending);
-    if (!gone && !parent.Send(Encode(message), {}, kSendLimit)) gone = true;
-  });
+  PolicyServer server(
+      std::move(make),
+      [&](const FromPolicy& message) {
+        const std::lock_guard lock(sending);
+        if (!gone && !parent.Send(Encode(message), {}, kSendLimit)) gone = true;
+      },
+      PolicyServer::kMaxRuns, std::move(load_of));
   for (bool idle = true;;) {
     // What has come already is heard before any work, so that it is answered together.
     const auto frame = parent.Receive(idle ? kLook : Duration());

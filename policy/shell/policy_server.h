@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 
 #include "common/net/frame_socket.h"
 #include "policy/core/policy.h"
@@ -23,11 +24,16 @@ class PolicyServer {
       std::function<std::unique_ptr<Policy>(const PolicySpec& spec, Policy::Answer answer)>;
   // Called on any thread that a policy answers from.
   using Say = std::function<void(FromPolicy message)>;
+  // Returns the load that goes with a move of this policy. It is called like Say, and may be empty.
+  using LoadOf = std::function<std::optional<ServerLoad>(const PolicySpec& spec)>;
 
   static constexpr size_t kMaxRuns = 64;
 
-  PolicyServer(MakePolicy make, Say say, size_t max_runs = kMaxRuns)
-      : make_(std::move(make)), say_(std::move(say)), max_runs_(max_runs) {}
+  PolicyServer(MakePolicy make, Say say, size_t max_runs = kMaxRuns, LoadOf load_of = {})
+      : make_(std::move(make)),
+        say_(std::move(say)),
+        max_runs_(max_runs),
+        load_of_(std::move(load_of)) {}
 
   // An error: the process must end. What is wrong with one question is said in its answer.
   Status Hear(ToPolicy message);
@@ -54,11 +60,12 @@ class PolicyServer {
   Status On(Unrecognized& message);
   // Null: no such kind.
   Entry* Find(RunId run, const PolicySpec& spec);
-  void Answered(uint64_t id, Result<Generation> move);
+  void Answered(const PolicySpec& spec, uint64_t id, Result<Generation> move);
 
   const MakePolicy make_;
   const Say say_;
   const size_t max_runs_;
+  const LoadOf load_of_;
   std::mutex mutex_;  // policies may answer from other threads, as long as they live
   Status failed_;
   std::map<uint64_t, Task> tasks_;
@@ -67,6 +74,7 @@ class PolicyServer {
 };
 
 // Serves until the parent is gone, which is not an error.
-Status ServePolicies(FrameSocket& parent, PolicyServer::MakePolicy make);
+Status ServePolicies(FrameSocket& parent, PolicyServer::MakePolicy make,
+                     PolicyServer::LoadOf load_of = {});
 
 }  // namespace warpsmith

@@ -151,6 +151,17 @@ TEST_F(PolicyServerTest, EndsWhenItFailsInAWayThatSaysNothingOfTheTask) {
   EXPECT_EQ(worked.error().code, ErrorCode::kInternal);
 }
 
+TEST(PolicyServer, AddsTheServersLoadToAMove) {
+  std::vector<FromPolicy> said;
+  PolicyServer server(
+      Make, [&](FromPolicy message) { said.push_back(std::move(message)); }, PolicyServer::kMaxRuns,
+      [](const PolicySpec& spec) { return ServerLoad{.model = spec.kind}; });
+  ASSERT_TRUE(server.Hear(GiveTask{1, ShippedTasks()[0]}));
+  ASSERT_TRUE(server.Hear(OpenEpisode{4, RunId(1), {"echo", {}}, 1, {}}));
+  ASSERT_TRUE(server.Hear(AskMove{9, 4, 1}));
+  EXPECT_EQ(std::get<Move>(said.at(0)).servers, ServerLoad{.model = "echo"});
+}
+
 TEST(ServePolicies, UntilItsParentIsGoneAndTakesNoGarbage) {
   auto ends = FrameSocket::MakePair();
   ASSERT_TRUE(ends);

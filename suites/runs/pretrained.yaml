@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../schema/run.schema.json
 # SmolLM2-135M-Instruct learns the format of a kernel, and then RL tunes its block size
 # (docs/training.md#a-pretrained-model). It needs this cluster:
-#   warpsmith up --models suites/pretrained/models.toml --capacity 64
+#   warpsmith up --models suites/pretrained/models.toml
 run: pretrained
 suites: [../pretrained/train.yaml]
 policy: {kind: trained_llm, model: smol, max_tokens: 140, context_tokens: 2048}

@@ -1,0 +1,148 @@
+#include "policy/llm/model_client.h"
+
+#include <civetweb.h>
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+
+#include <array>
+#include <atomic>
+
+#include "common/runtime/bounded_queue.h"
+
+namespace warpsmith {
+namespace {
+
+// A server that holds each reply until the test releases it, so no assertion depends on timing.
+class HeldServer {
+ public:
+  // Without `slots`, the server has no route for its load.
+  explicit HeldServer(std::optional<int> slots = {}) : slots_(slots) {
+    std::array<const char*, 5> options = {"listening_ports", "127.0.0.1:0", "num_threads", "80",
+                                          nullptr};
+    const mg_callbacks none{};
+    http_ = mg_start(&none, nullptr, options.data());
+    mg_set_request_handler(http_, "/", Serve, this);
+  }
+  ~HeldServer() {
+    releases_.Close();
+    mg_stop(http_);
+  }
+  HeldServer(const HeldServer&) = delete;
+  HeldServer& operator=(const HeldServer&) = delete;
+
+  [[nodiscard]] Replica AsReplica() const {
+    mg_server_port port{};
+    mg_get_server_ports(http_, 1, &port);
+    return {.server = {.url = fmt::format("http://127.0.0.1:{}/v1", port.port)}};
+  }
+  void AwaitRequests(int count) {
+    for (int i = 0; i < count; ++i) ASSERT_TRUE(arrivals_.PopFor(std::chrono::minutes(1)));
+  }
+  void Release() { releases_.Push(1); }
+  [[nodiscard]] int polls() const { return polls_; }
+
+ private:
+  static int Serve(mg_connection* connection, void* self) {
+    auto& server = *static_cast<HeldServer*>(self);
+    const bool is_poll = std::string_view(mg_get_request_info(connection)->local_uri) == "/metrics";
+    std::array<char, 16> request{};
+    mg_read(connection, request.data(), request.size());
+    const std::string body = is_poll ? server.Gauges() : server.Complete();
+    const int status = body.empty() ? 404 : 200;
+    const std::string reply =
+        fmt::format("HTTP/1.1 {} -\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{}", status,
+                    body.size(), body);
+    mg_write(connection, reply.data(), reply.size());
+    return status;
+  }
+  std::string Gauges() {
+    ++polls_;
+    if (!slots_) return "";
+    const int open = open_;
+    return fmt::format("vllm:num_requests_running {}\nvllm:num_requests_waiting {}\n",
+                       std::min(open, *slots_), std::max(open - *slots_, 0));
+  }
+  std::string Complete() {
+    ++open_;
+    arrivals_.Push(1);
+    releases_.Pop();
+    --open_;
+    return R"({"choices": [{"message": {"content": "x"}, "finish_reason": "stop"}]})";
+  }
+
+  const std::optional<int> slots_;
+  BoundedQueue<int> arrivals_{1000}, releases_{1000};
+  std::atomic<int> open_ = 0, polls_ = 0;
+  mg_context* http_ = nullptr;
+};
+
+class ModelClientTest : public ::testing::Test {
+ protected:
+  void Ask(const std::vector<size_t>& replicas, CachedReplica cached = {}) {
+    client_.Ask(++last_id_, model_, replicas, true,
+                {.dialect = model_.dialect, .body = "{}", .cached = std::move(cached)},
+                [this](const ModelAnswer& answer, int) {
+                  answers_.Push(std::holds_alternative<ModelReply>(answer));
+                });
+  }
+  void Reply(HeldServer& server) {
+    server.Release();
+    ASSERT_EQ(answers_.PopFor(std::chrono::minutes(1)), true);
+  }
+  ServerLoad Load() { return client_.LoadOf(model_).value_or(ServerLoad()); }
+
+  ModelServer model_{.name = "m", .training = {.base = "base"}, .dialect = FindDialect("vllm")};
+  BoundedQueue<bool> answers_{1000};
+  uint64_t last_id_ = 0;
+  ModelClient client_;
+};
+
+TEST_F(ModelClientTest, FindsTheSlotsOfAServer) {
+  HeldServer server(4);
+  model_.replicas = {server.AsReplica()};
+  EXPECT_EQ(client_.LoadOf(model_), std::nullopt);
+  for (int i = 0; i < 12; ++i) Ask({0});
+  server.AwaitRequests(12);
+  EXPECT_EQ(Load().room, 67U);
+  const TimePoint hung = SystemClock().Now() + std::chrono::minutes(1);
+  while (Load().slots != 4 && SystemClock().Now() < hung) {
+    Reply(server);
+    Ask({0});
+  }
+  EXPECT_EQ(Load().model, "m");
+  EXPECT_EQ(Load().room, 7U);
+}
+
+TEST_F(ModelClientTest, AnEpisodeLeavesAFullReplicaAndStaysAtTheNewOne) {
+  HeldServer first;
+  HeldServer second;
+  model_.replicas = {first.AsReplica(), second.AsReplica()};
+  for (int i = 0; i < kInitialSlots; ++i) Ask({0, 1});
+  first.AwaitRequests(kInitialSlots);
+  const auto cached = std::make_shared<std::optional<size_t>>();
+  Ask({0, 1}, cached);
+  second.AwaitRequests(1);
+  Reply(second);
+  Reply(first);
+  Ask({0, 1}, cached);
+  second.AwaitRequests(1);
+  EXPECT_EQ(Load().slots, 2U * kInitialSlots);
+}
+
+TEST_F(ModelClientTest, AHostedModelKeepsItsConcurrencyAndIsNotPolled) {
+  HeldServer server(4);
+  model_.replicas = {server.AsReplica()};
+  model_.training.base.clear();
+  model_.concurrency = 2;
+  for (int i = 0; i < 5; ++i) Ask({0});
+  server.AwaitRequests(2);
+  EXPECT_EQ(Load().waiting, 3U);
+  client_.Drop(5);
+  client_.Drop(1);
+  server.AwaitRequests(1);
+  EXPECT_EQ(Load().waiting, 1U);
+  EXPECT_EQ(server.polls(), 0);
+}
+
+}  // namespace
+}  // namespace warpsmith
