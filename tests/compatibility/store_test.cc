@@ -84,6 +84,7 @@ class KilledStore {
 void ExpectSays(const Json& found, const Json& expected, const std::string& where) {
   if (expected.is_object()) {
     for (const auto& [key, value] : expected.items()) {
+      if (key == "warm_candidate_us") continue;  // Releases up to 0.7 printed it, always as 0.
       ASSERT_TRUE(found.contains(key)) << where << "." << key << " is not told";
       ExpectSays(found[key], value, where + "." + key);
     }
