@@ -28,7 +28,7 @@ from processes import await_, die_with_parent  # noqa: E402
 from tenant_gateway import tenant_gateway  # noqa: E402
 
 PATIENCE_S = 240  # only a guard against hanging
-DEFAULT_QUOTA = {"weight": 1, "minimum": 0, "cap": 10**12, "evaluations": 10**12}
+DEFAULT_QUOTA = {"weight": 1, "minimum": 0, "cap": 10**12, "evaluations": 10**12, "max_priority": None}
 
 
 def expect_says(found, expected, where):
