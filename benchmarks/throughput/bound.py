@@ -1,19 +1,18 @@
-"""The least time in which any scheduler could sample, evaluate and train given episodes."""
+"""The least time in which any scheduler could sample and evaluate replies, and train episodes."""
 
 from collections.abc import Sequence
 
 from scenarios import Hardware
-from workload import Episode
+from workload import Reply
 
 
-def least_seconds(hardware: Hardware, episodes: Sequence[Episode]) -> dict[str, float]:
+def least_seconds(hardware: Hardware, replies: Sequence[Reply], episodes: int) -> dict[str, float]:
     """Returns the time that each role needs if it is always busy.
 
     A decode step samples at most one token per slot, and the contexts of its sequences fit in the
     KV cache. Both facts limit the number of steps from below. Only the prompt tokens that no
     earlier request contained need a prefill, so the bound assumes a perfect prefix cache.
     """
-    replies = [reply for episode in episodes for reply in episode.replies]
     tokens = sum(reply.tokens for reply in replies)
     context_reads = sum(one.tokens * (one.prompt_tokens + one.tokens / 2) for one in replies)
     steps = max(tokens / hardware.slots, context_reads / hardware.kv_tokens)
@@ -22,5 +21,5 @@ def least_seconds(hardware: Hardware, episodes: Sequence[Episode]) -> dict[str, 
     return {
         "servers": (decode_s + prefill_s) / hardware.replicas,
         "evaluators": len(replies) * hardware.evaluation_s / hardware.evaluators,
-        "trainer": len(episodes) * hardware.train_s_per_episode,
+        "trainer": episodes * hardware.train_s_per_episode,
     }

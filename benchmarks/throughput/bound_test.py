@@ -32,7 +32,8 @@ def share_of_bound(name, concurrency, episodes, settings):
         start()
     devices.clock.advance(1e9)
     assert len(ends) == episodes * workload.replies_per_episode
-    return least_seconds(scenario.hardware, devices.episodes)["servers"] / ends[-1]
+    replies = [reply for episode in devices.episodes for reply in episode.replies]
+    return least_seconds(scenario.hardware, replies, episodes)["servers"] / ends[-1]
 
 
 @pytest.mark.parametrize("name", ["node", "agents"])

@@ -186,6 +186,7 @@ class ModelServer:
             self._schedule()
             return
         request = heapq.heappop(self._ends)[2]
+        request.reply.end_s = self._clock.now
         self._stop(request)
         self._schedule()
         request.done(request)

@@ -26,7 +26,15 @@ def test_prime_rl_discards_slow_groups_to_keep_its_limit():
     result = model("prime-rl, limit 8", with_settings(SMALL, {"job.batch": 8}), seed=1)
     assert result.max_age == 8
     assert result.discarded > 0
+    assert result.of_bound < result.servers_busy * (1 - result.discarded)
     assert result.slowest_quarter < 0.22
+
+
+@pytest.mark.parametrize("seed", [1, 2, 3])
+def test_a_short_window_does_not_lift_the_share_above_the_work_done(seed):
+    scenario = with_settings(SMALL, {"timing.hours": 2, "job.tuning": "lora"})
+    result = model("AReaL, limit 6", scenario, seed)
+    assert result.servers_busy - 0.1 < result.of_bound < result.servers_busy + 0.02
 
 
 @pytest.mark.parametrize(
@@ -36,7 +44,7 @@ def test_prime_rl_discards_slow_groups_to_keep_its_limit():
 def test_a_saturated_role_sets_the_bound(setting, role):
     result = model("AReaL, limit 6", with_settings(SMALL, {setting: 30}), seed=1)
     assert result.bottleneck == role
-    assert result.of_bound == pytest.approx(1, abs=0.05)
+    assert result.of_bound == pytest.approx(1, abs=0.02)
     assert getattr(result, f"{role}_busy") == pytest.approx(1, abs=0.02)
 
 

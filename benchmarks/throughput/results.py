@@ -25,7 +25,7 @@ class Result:
     episodes_per_hour: float
     bound_per_hour: float  # The bottleneck could process the trained episodes at this rate.
     bottleneck: str
-    of_bound: float
+    of_bound: float  # The bottleneck needs at least this share of the time for its useful work.
     servers_busy: float
     slots_used: float
     servers_prefilling: float
@@ -62,29 +62,40 @@ def summarize(devices: Devices, timing: Timing, discarded_episodes: int) -> Resu
         for episode in step.episodes
     ]
 
-    # Steps come in bursts, so the slope of a fitted line is steadier than a total over the window.
-    needed = least_seconds(hardware, episodes)
+    every_training = [episode for step in all_steps for episode in step.episodes]
+    trained = set(every_training)
+    useful = [one for one in devices.episodes if one.replies and workload.has_gradient(one)]
+    untrained_ages = {
+        one: len(all_steps) - one.oldest_version for one in useful if one not in trained
+    }
+
+    needed = least_seconds(hardware, [r for one in episodes for r in one.replies], len(episodes))
     bottleneck = max(needed, key=needed.__getitem__)
-    work = (least_seconds(hardware, step.episodes)[bottleneck] for step in steps)
-    of_bound = statistics.linear_regression(
-        [step.start_s for step in (first, *steps)], list(itertools.accumulate(work, initial=0.0))
-    ).slope
-    bound_per_hour = 3600 * len(episodes) / needed[bottleneck]
+    # The work counts when it is done, because a backlog that drains would inflate a count of the
+    # trained episodes. An untrained episode that is older than all trained ones counts as lost.
+    max_age = max(ages)
+    replies = [
+        reply
+        for episode in useful
+        if untrained_ages.get(episode, 0) <= max_age
+        for reply in episode.replies
+        if first.start_s < reply.end_s <= last.start_s
+    ]
+    done = least_seconds(hardware, replies, sum(len(one.episodes) for one in (first, *steps[:-1])))
+    # Steps come in bursts, so the slope of a fitted line is steadier than a total over the window.
+    totals = list(itertools.accumulate((len(step.episodes) for step in steps), initial=0))
+    rate = statistics.linear_regression([step.start_s for step in (first, *steps)], totals).slope
 
     def share_of_servers(name: str) -> float:
         pairs = zip(first.servers, last.servers, strict=True)
         return statistics.fmean(getattr(b, name) - getattr(a, name) for a, b in pairs) / seconds
 
-    every_training = [episode for step in all_steps for episode in step.episodes]
-    trained = set(every_training)
-    untrained = (one for one in devices.episodes if one.replies and one not in trained)
-    oldest = (one.oldest_version for one in untrained if workload.has_gradient(one))
     return Result(
         steps=len(steps),
-        episodes_per_hour=of_bound * bound_per_hour,
-        bound_per_hour=bound_per_hour,
+        episodes_per_hour=3600 * rate,
+        bound_per_hour=3600 * len(episodes) / needed[bottleneck],
         bottleneck=bottleneck,
-        of_bound=of_bound,
+        of_bound=done[bottleneck] / seconds,
         servers_busy=share_of_servers("busy_s"),
         slots_used=share_of_servers("slots_s"),
         servers_prefilling=share_of_servers("prefill_s"),
@@ -92,9 +103,9 @@ def summarize(devices: Devices, timing: Timing, discarded_episodes: int) -> Resu
         evaluators_busy=(last.evaluators_s - first.evaluators_s) / seconds / hardware.evaluators,
         trainer_busy=(last.trainer_s - first.trainer_s) / seconds,
         mean_age=statistics.fmean(ages),
-        max_age=max(ages),
+        max_age=max_age,
         slowest_quarter=statistics.fmean(e.task >= 0.75 * workload.job.tasks for e in episodes),
-        untrained_age=len(all_steps) - min(oldest, default=len(all_steps)),
+        untrained_age=max(untrained_ages.values(), default=0),
         discarded=discarded_episodes / (discarded_episodes + len(trained)),
         trained_twice=len(every_training) - len(trained),
         preemptions=sum(server.preemptions for server in devices.servers),

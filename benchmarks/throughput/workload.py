@@ -18,6 +18,7 @@ class Reply:
     tokens: int
     # Each span is a version of the weights, and the index of the first token that it sampled.
     spans: list[tuple[int, int]] = field(default_factory=list)
+    end_s: float = math.inf
 
 
 @dataclass(eq=False)
