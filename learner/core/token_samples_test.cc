@@ -143,6 +143,25 @@ TEST(TokenSamples, RestoresPromptsAlsoAfterATurnWithoutCredit) {
   EXPECT_EQ(MeanReplyTokens(batch), 1);
 }
 
+TEST(TokenSamples, AReplyThatSpansAnUpdateHasItsOldestVersionAndIsNeverFresh) {
+  Generation mixed = Sampled(0, {1, 2}, 3, 6);
+  mixed.ids = {3, 4};
+  mixed.log_probs = {-1, -1};
+  mixed.mask = {1, 1};
+  mixed.versions.push_back({1, {1, 7}});
+  std::vector<Trajectory> batch = {{.steps = {mixed, Scored(1)}},
+                                   {.steps = {Sampled(0, {1, 2}, 8, 5), Scored(0)}}};
+  const auto sequences_of_batch = [&] {
+    return TokenSequences({.advantage = "trloo_discounted"}, batch).value();
+  };
+  const TokenSample sample = sequences_of_batch().at(0).samples.at(0);
+  EXPECT_EQ(sample.version, 6U);
+  EXPECT_FALSE(sample.fresh);
+  EXPECT_EQ(FreshVersion(sequences_of_batch()), 5U);
+  batch[1].steps[0] = mixed;
+  EXPECT_EQ(FreshVersion(sequences_of_batch()), std::nullopt);
+}
+
 TEST(TokenSamples, TheCriticsTargetInEveryTurnIsTheEpisodeReward) {
   const std::vector<Trajectory> batch = {
       {.steps = {Sampled(0, {1}, 2, 0), Scored(3), Sampled(2, {3}, 4, 0), Scored(-1)}}};

@@ -7,6 +7,7 @@ warpsmith_library(sample_encoding
 warpsmith_library(engine_process
   SRCS engine_process.cc sampler_gap.cc
   DEPS model_list wire nlohmann_json::nlohmann_json)
+warpsmith_test(sampler_gap_test SRCS sampler_gap_test.cc DEPS engine_process)
 warpsmith_library(reward_caller
   SRCS reward_caller.cc reward_groups.cc
   DEPS learner_core model_list packs wire nlohmann_json::nlohmann_json)

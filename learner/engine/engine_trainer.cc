@@ -186,6 +186,7 @@ class EngineTrainer {
                            std::span<const CustomScores> scores) {
     const TimePoint start = SystemClock().Now();
     LogInfo("step_started", {{"step", step_ + 1}, {"episodes", batch.size()}});
+    RETURN_IF_ERROR(stale_gaps_.Check());
     RETURN_IF_ERROR(ReadHeldOutConversations());
     ASSIGN_OR_RETURN(ConversationBatch chats, NextConversations());
     std::vector<TokenSequence> sequences = std::move(chats.sequences);
@@ -205,8 +206,9 @@ class EngineTrainer {
     held_out_.TakeFrom(sequences, batch);
     RecordUse(TurnUse::kTooLong, sequences, trained);
     const size_t offered = SampleCount(sequences);
-    // Stale samples also differ by what training has changed since, so their gap is only logged.
-    const double gap_limit = OnPolicy(sequences) ? max_gap_ : std::numeric_limits<float>::max();
+    // Stale samples also differ by what training has changed since, so `stale_gaps_` judges them.
+    const std::optional<uint64_t> age = AgeOfFresh(sequences);
+    const double gap_limit = age == 0U ? max_gap_ : std::numeric_limits<float>::max();
     ASSIGN_OR_RETURN(const double probed_gap, ProbeSamplerGap(sequences, gap_limit));
     ASSIGN_OR_RETURN(const double explained_variance, EstimateWithCritic(sequences));
 
@@ -256,6 +258,7 @@ class EngineTrainer {
                                    : static_cast<double>(report.tokens) / report.turns;
     report.reference_kl = FigureIn(done, "reference_kl");
     report.sampler_gap = std::max(probed_gap, FigureIn(done, "sampler_gap"));
+    if (age) stale_gaps_.Record(report.sampler_gap, *age, max_gap_);
     if (report.sampler_gap > RealOf(policy_, "max_sampler_gap"))
       LogWarn("sampler_gap_large", {{"step", step_}, {"gap", report.sampler_gap}});
     report.gradient_norm = FigureIn(done, "gradient_norm");
@@ -365,11 +368,12 @@ class EngineTrainer {
     return TokenizedSequences(turns, found);
   }
 
-  [[nodiscard]] bool OnPolicy(std::span<const TokenSequence> sequences) const {
-    return updates_ == 0 || algorithm_.objective == Objective::kValue ||
-           std::ranges::any_of(sequences, [&](const TokenSequence& sequence) {
-             return std::ranges::count(sequence.samples, step_, &TokenSample::version) > 0;
-           });
+  // Returns how many steps may have changed the policy since it wrote the fresh samples, if any.
+  [[nodiscard]] std::optional<uint64_t> AgeOfFresh(std::span<const TokenSequence> sequences) const {
+    const std::optional<uint64_t> version = FreshVersion(sequences);
+    if (!version) return std::nullopt;
+    if (updates_ == 0 || algorithm_.objective == Objective::kValue) return 0;
+    return step_ - std::min(step_, *version);
   }
 
   // Returns the sampler gap of a few fresh samples for the objectives without a policy gradient.
@@ -478,6 +482,7 @@ class EngineTrainer {
   SamplerFacts facts_;
   uint64_t step_ = 0;
   double max_gap_ = 0;  // for samples of the current weights
+  StaleGapGuard stale_gaps_;
   double updates_ = 0;  // This many updates of this run have changed the policy or the critic.
   const char* no_data_reason_ = NoDataReason(algorithm_.objective);
 };

@@ -1,5 +1,7 @@
 #include "learner/engine/sampler_gap.h"
 
+#include <fmt/format.h>
+
 #include <cmath>
 
 #include "common/base/check.h"
@@ -29,6 +31,23 @@ double SamplerGap(const nlohmann::json& computed, std::span<const float> sampled
 
 double DefaultMaxSamplerGap(const nlohmann::json& loaded) {
   return loaded.value("float32", false) ? kMaxGapInFloat32 : kMaxGapIn16Bits;
+}
+
+void StaleGapGuard::Record(double gap, uint64_t age, double max_sampler_gap) {
+  const double limit = max_sampler_gap + (kAllowancePerStep * static_cast<double>(age));
+  steps_above_ = gap > limit ? steps_above_ + 1 : 0;
+  gap_ = gap;
+  age_ = age;
+}
+
+Status StaleGapGuard::Check() const {
+  if (steps_above_ < kStepsToFail) return {};
+  return Fail(ErrorCode::kInvalidInput,
+              fmt::format("for {} steps, the sampler's log-probabilities have differed from the "
+                          "engine's by more than max_sampler_gap plus {:g} per step of age, last "
+                          "by {:.4g} nats per token at age {}; check that the server applies the "
+                          "run's weights, or lower algorithm.learning_rate",
+                          steps_above_, kAllowancePerStep, gap_, age_));
 }
 
 }  // namespace warpsmith
