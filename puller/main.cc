@@ -162,8 +162,12 @@ Status RunPuller(const PullerConfig& config) {
   const CheckedServer checked{model->dialect, model->training.served_base, directory, call};
   const auto ensure = [&](const Json& body) -> Status {
     WeightsAnnouncement announced;
+    std::vector<uint64_t> steps_in_use;
+    if (const Json* steps = FindMember(body, "steps_in_use")) {
+      RETURN_IF_ERROR(PartFromJson(*steps, "steps_in_use", steps_in_use));
+    }
     RETURN_IF_ERROR(FromJson(body, announced));
-    return weights.Ensure(announced);
+    return weights.Ensure(announced, steps_in_use);
   };
   // A check delays the workers' announcements, which must not expire their adapters.
   const auto check_adapter = [&](const Json& body) {

@@ -22,14 +22,17 @@ ServerWeights::ServerWeights(Options options, const Clock& clock)
       held_[entry.path().filename()] = {*weights, clock_.Now(), clock_.Now()};
 }
 
-Status ServerWeights::Ensure(const WeightsAnnouncement& weights) {
+Status ServerWeights::Ensure(const WeightsAnnouncement& weights,
+                             std::span<const uint64_t> steps_in_use) {
   const bool adapter = weights.kind == WeightsKind::kAdapter;
   if (!adapter && weights.kind != WeightsKind::kModel)
     return Fail(ErrorCode::kInvalidInput, "these are not the weights of a language model");
   const std::string name = WeightsName(weights);
   const auto covers = [&](const Held& held) {
+    const uint64_t step = held.weights.version.step;
     return held.weights.run == weights.run &&
-           held.weights.version.step + weights.staleness >= weights.version.step;
+           (step + std::min(weights.staleness, kMostSlackSteps) >= weights.version.step ||
+            std::ranges::count(steps_in_use, step) > 0);
   };
   for (auto& [other, held] : held_)
     if (covers(held)) held.covered = clock_.Now();
@@ -99,10 +102,20 @@ Status ServerWeights::EnsureModel(const WeightsAnnouncement& weights, const std:
     };
     if (!Remove(is_adapter))
       return Fail(ErrorCode::kUnavailable, "the server has not unloaded another run's adapter");
-    RETURN_IF_ERROR(reloader_.Reload(path, served));
+    // A server that has restarted or gone back may have cached prefixes of other weights under the
+    // salt of this version.
+    const bool follows = current && newest_model_ && current->run == weights.run &&
+                         newest_model_->run == weights.run &&
+                         current->version == newest_model_->version &&
+                         current->version < weights.version;
+    RETURN_IF_ERROR(
+        reloader_.Reload(path, served, follows ? KvCacheUse::kKeep : KvCacheUse::kClear));
     LogInfo("weights_loaded", {{"name", name}});
     served = path;
   }
+  if (!newest_model_ || newest_model_->run != weights.run ||
+      newest_model_->version < weights.version)
+    newest_model_ = ParseWeightsName(served);
   reloader_.ResumeIfLeftPaused(served);
   Remove([&](const std::string& other, const Held&) { return options_.folder / other != served; });
   return {};
@@ -116,7 +129,7 @@ Status ServerWeights::RestoreBase() {
     return {};
   ASSIGN_OR_RETURN(const std::string served, reloader_.Served());
   if (ParseWeightsName(served) || served == WeightReloader::kLoading) {
-    RETURN_IF_ERROR(reloader_.Reload(options_.base, served));
+    RETURN_IF_ERROR(reloader_.Reload(options_.base, served, KvCacheUse::kClear));
     LogInfo("base_restored", {{"base", options_.base}});
   } else {
     reloader_.ResumeIfLeftPaused(served);

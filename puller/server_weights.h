@@ -1,19 +1,22 @@
 // The versions of trained weights that one model server holds.
 //
 // An adapter is loaded under its name (common/serving/core/weights_name.h) while the server goes
-// on. An announcement covers the adapters of its run that are at most `staleness` steps older, and
-// a worker raises `staleness` to cover its replies in flight. An adapter stays until no
-// announcement has covered it for a lease, or until its run has not been asked for in ten minutes.
+// on. An announcement covers the adapters that its worker's requests use, and those of its run that
+// a new request may still accept. An adapter stays until no announcement has covered it for a
+// lease, or until its run has not been asked for in ten minutes.
 // An adapter in use must stay: SGLang loads nothing while an unload waits for replies, and vLLM
 // dies if it has evicted an adapter and cannot read its folder again.
 //
 // Whole weights replace the server's base model, so their run needs the server alone. Another run
 // gets the server once no request has renewed the lease, and the base model is then restored.
+// The server keeps its KV cache from one version of a run to the next, and clears it otherwise.
 #pragma once
 
 #include <filesystem>
 #include <functional>
 #include <map>
+#include <optional>
+#include <span>
 #include <string>
 
 #include "common/base/clock.h"
@@ -29,6 +32,8 @@ class ServerWeights {
   static constexpr Duration kLease = std::chrono::seconds(6);
   static constexpr Duration kAdapterLife = std::chrono::minutes(10);
   static constexpr Duration kRefusalLife = std::chrono::seconds(5);
+  // A new request accepts an adapter that is at most this many steps behind (EpisodeJob's slack).
+  static constexpr uint32_t kMostSlackSteps = 2;
 
   struct Options {
     const Dialect* dialect = nullptr;
@@ -44,7 +49,8 @@ class ServerWeights {
 
   // Returns when the server serves these weights, or newer whole weights of their run.
   // kInvalidInput: the server rejects them. Any other error may pass.
-  [[nodiscard]] Status Ensure(const WeightsAnnouncement& weights);
+  [[nodiscard]] Status Ensure(const WeightsAnnouncement& weights,
+                              std::span<const uint64_t> steps_in_use = {});
   // Runs `work`, during which no announcement can arrive, and extends the adapters' leases by its
   // duration.
   [[nodiscard]] Status WithLeasesPaused(const std::function<Status()>& work);
@@ -71,7 +77,8 @@ class ServerWeights {
   const Options options_;
   const Clock& clock_;
   WeightReloader reloader_;
-  std::map<std::string, Held> held_;  // by name
+  std::map<std::string, Held> held_;          // by name
+  std::optional<NamedWeights> newest_model_;  // that this object has seen served, of the last run
   // Every worker retries a rejected version, and each load of whole weights pauses the server.
   struct Refusal {
     std::string name;

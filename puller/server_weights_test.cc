@@ -22,7 +22,7 @@ struct FakeModelServer {
   std::set<std::string> adapters;
   std::string weights = "base", version = "default";
   bool paused = false, rejects = false;
-  int loads = 0;
+  int loads = 0, cache_resets = 0;
   int calls_until_down = -1;
 
   Result<std::string> Call(const std::string& path, const std::string& text) {
@@ -44,6 +44,8 @@ struct FakeModelServer {
       const std::string from =
           body.contains("kwargs") ? body["kwargs"]["weights_path"] : body["model_path"];
       if (!Read(from)) return Reply(false);
+      EXPECT_TRUE(paused);
+      if (body.value("flush_cache", false)) ++cache_resets;
       EXPECT_TRUE(from == "base" || adapters.empty());
       weights = std::filesystem::path(from).filename();
       version = body.value("weight_version", version);
@@ -51,6 +53,7 @@ struct FakeModelServer {
       version = body["new_version"];
     } else {
       paused = path.starts_with("/pause");
+      if (path == "/pause?mode=keep") ++cache_resets;
     }
     return Reply(true);
   }
@@ -118,6 +121,38 @@ TEST_P(ServerWeightsTest, KeepsStalenessPlusOneAdaptersAndDropsThoseOfAnIdleRun)
   EXPECT_THAT(server_.adapters, ElementsAre(WeightsName(Adapter(2, 0))));
 }
 
+TEST_P(ServerWeightsTest, ALargeStalenessKeepsOnlyTheAdaptersInUseAndTheNewest) {
+  const std::vector<uint64_t> in_use = {1};
+  for (uint64_t step = 0; step <= 16; ++step) {
+    WeightsAnnouncement weights = Adapter(1, step);
+    weights.staleness = 16;
+    clock_.Advance(ServerWeights::kLease);
+    ASSERT_TRUE(puller_->Ensure(weights, in_use));
+    puller_->Sweep();
+  }
+  EXPECT_THAT(server_.adapters,
+              ElementsAre(WeightsName(Adapter(1, 1)), WeightsName(Adapter(1, 14)),
+                          WeightsName(Adapter(1, 15)), WeightsName(Adapter(1, 16))));
+}
+
+TEST_P(ServerWeightsTest, TheKvCacheIsKeptOnlyFromOneVersionOfARunToANewOne) {
+  const auto resets_cache = [&](const WeightsAnnouncement& weights) {
+    const int before = server_.cache_resets;
+    clock_.Advance(ServerWeights::kLease);
+    EXPECT_TRUE(puller_->Ensure(weights));
+    return server_.cache_resets > before;
+  };
+  EXPECT_TRUE(resets_cache(Model(1, 0)));
+  EXPECT_FALSE(resets_cache(Model(1, 1)));
+  EXPECT_FALSE(resets_cache(Model(1, 3)));
+  server_.version = "default";  // The server has restarted.
+  EXPECT_TRUE(resets_cache(Model(1, 2)));
+  EXPECT_TRUE(resets_cache(Model(1, 3))) << "a worker may have sent requests for it meanwhile";
+  EXPECT_FALSE(resets_cache(Model(1, 4)));
+  EXPECT_TRUE(resets_cache(Model(2, 5)));
+  EXPECT_TRUE(resets_cache(Adapter(3, 0)));
+}
+
 // SGLang's unload waits for replies in flight, and vLLM reads an evicted adapter's folder again.
 TEST_P(ServerWeightsTest, KeepsAnAdapterAndItsFolderWhileAnyWorkerSamplesWithIt) {
   const std::string old = WeightsName(Adapter(1, 0));
@@ -131,10 +166,9 @@ TEST_P(ServerWeightsTest, KeepsAnAdapterAndItsFolderWhileAnyWorkerSamplesWithIt)
   pull_time_ = 10 * ServerWeights::kLease;
   ASSERT_TRUE(puller_->Ensure(Adapter(1, 3)));
   ASSERT_TRUE(is_kept()) << "a slow worker's announcement may be waiting";
-  WeightsAnnouncement of_slow_worker = Adapter(1, 3);
-  of_slow_worker.staleness = 3;
+  const std::vector<uint64_t> of_slow_worker = {0, 3};
   for (int i = 0; i < 5; ++i) {
-    ASSERT_TRUE(puller_->Ensure(of_slow_worker));
+    ASSERT_TRUE(puller_->Ensure(Adapter(1, 3), of_slow_worker));
     clock_.Advance(ServerWeights::kLease / 2);
     ASSERT_TRUE(puller_->Ensure(Adapter(1, 3)));
     ASSERT_TRUE(is_kept());

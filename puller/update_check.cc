@@ -105,7 +105,7 @@ Status CheckFullUpdate(const CheckedServer& server) {
                   fmt::format("the server holds weights of run {}", weights->run.value()));
   if (served == WeightReloader::kLoading)
     return Fail(ErrorCode::kUnavailable, "the server is loading other weights");
-  return reloader.Reload(server.base, served);
+  return reloader.Reload(server.base, served, KvCacheUse::kClear);
 }
 
 }  // namespace warpsmith

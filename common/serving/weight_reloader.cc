@@ -29,43 +29,57 @@ Result<std::string> WeightReloader::Served() {
 }
 
 void WeightReloader::ResumeIfLeftPaused(const std::string& served) {
-  if (Pauses() && served != kLoading && running_ != served && call_("/resume", "{}"))
-    running_ = served;
+  if (served != kLoading && running_ != served && Resume()) running_ = served;
 }
 
-Status WeightReloader::Reload(const std::string& next, const std::string& served,
+Status WeightReloader::Reload(const std::string& next, const std::string& served, KvCacheUse cache,
                               const std::function<void(bool died)>& on_failure) {
   running_.reset();
-  if (Pauses()) {
-    if (const auto paused = call_("/pause?mode=wait", "{}"); !paused) {
-      (void)call_("/resume", "{}");  // It may have paused all the same.
-      return tl::unexpected(paused.error());
-    }
+  if (Status paused = Pause(cache); !paused) {
+    if (served != kLoading) (void)Resume();  // It may have paused all the same.
+    return paused;
   }
-  Status loaded = Load(next, next);
+  Status loaded = Load(next, next, cache);
   if (!loaded) {
     const bool died = loaded.error().code != ErrorCode::kInvalidInput;
     if (on_failure) on_failure(died);
     if (died) return loaded;
   }
-  if (!Pauses()) return loaded;  // SGLang restores its old weights by itself.
-  // A failed load may have replaced some tensors. The old weights are read again from their
-  // folder or, if that is gone, from where the server started.
-  if (!loaded && (!served.starts_with('/') || !Load(served, served))) {
+  // A failed load may have replaced some tensors. SGLang restores its old weights by itself. vLLM
+  // reads them again from their folder or, if that is gone, from where it started.
+  if (!loaded && IsVllm() && (!served.starts_with('/') || !Load(served, served, cache))) {
     ASSIGN_OR_RETURN(const std::string models, call_("/v1/models", ""));
-    if (const Status back = Load(TextAt(models, "/data/0/root"), "start"); !back)
+    if (const Status back = Load(TextAt(models, "/data/0/root"), "start", cache); !back)
       return Fail(ErrorCode::kUnavailable,
                   loaded.error().message + "; restoring its old weights failed too: " +
                       back.error().message + "; it stays paused until a load succeeds");
   }
-  RETURN_IF_ERROR(call_("/resume", "{}"));
+  RETURN_IF_ERROR(Resume());
   running_ = loaded ? next : served;
   return loaded;
 }
 
-Status WeightReloader::Load(const std::string& path, const std::string& name) {
-  if (!Pauses()) {
-    const Json body = {{"model_path", path}, {"weight_version", name}};
+Status WeightReloader::Pause(KvCacheUse cache) {
+  const bool keeps = cache == KvCacheUse::kKeep;
+  if (IsVllm()) {
+    RETURN_IF_ERROR(call_(keeps ? "/pause?mode=keep&clear_cache=false" : "/pause?mode=keep", "{}"));
+  } else {
+    const Json body = {{"mode", keeps ? "in_place" : "retract"}};
+    RETURN_IF_ERROR(call_("/pause_generation", JsonLine(body)));
+  }
+  return {};
+}
+
+Status WeightReloader::Resume() {
+  RETURN_IF_ERROR(call_(IsVllm() ? "/resume" : "/continue_generation", "{}"));
+  return {};
+}
+
+Status WeightReloader::Load(const std::string& path, const std::string& name, KvCacheUse cache) {
+  if (!IsVllm()) {
+    const Json body = {{"model_path", path},
+                       {"weight_version", name},
+                       {"flush_cache", cache == KvCacheUse::kClear}};
     RETURN_IF_ERROR(call_("/update_weights_from_disk", JsonLine(body)));
     return {};
   }

@@ -1,8 +1,8 @@
-// Replaces all weights of one server by those in a folder, between two replies.
+// Replaces all weights of one server by those in a folder, while replies are in flight. The pause
+// freezes them and queues new requests, and the server records which weights sampled each token.
 //
-//   SGLang  POST /update_weights_from_disk lets the replies under way end and the next ones wait.
-//   vLLM    POST /pause?mode=wait, /collective_rpc (reload_weights) and /resume. A request that
-//           arrives meanwhile gets status 503 and is retried.
+//   SGLang  POST /pause_generation, /update_weights_from_disk and /continue_generation
+//   vLLM    POST /pause?mode=keep, /collective_rpc (reload_weights) and /resume
 //
 // The server names its weights by their path, so its own state shows what a crash has left to do.
 #pragma once
@@ -25,6 +25,15 @@ using ServerCall =
 // Returns the names of the server's model and its adapters.
 [[nodiscard]] Result<std::vector<std::string>> ListedModels(const ServerCall& call);
 
+// What an update does with the KV cache of the old weights.
+enum class KvCacheUse {
+  // The server empties its prefix cache, and prefills the replies in flight again.
+  kClear,
+  // Replies go on without a prefill. Requests must keep the versions' cached prefixes apart by
+  // their `cache_salt` (core/token_versions.h).
+  kKeep,
+};
+
 // Thread-compatible.
 class WeightReloader {
  public:
@@ -38,14 +47,16 @@ class WeightReloader {
   [[nodiscard]] Result<std::string> Served();
   // Loads `next` in place of `served`, which is restored if the server rejects `next`. If the load
   // itself fails, `on_failure` gets whether the server died of it.
-  [[nodiscard]] Status Reload(const std::string& next, const std::string& served,
+  [[nodiscard]] Status Reload(const std::string& next, const std::string& served, KvCacheUse cache,
                               const std::function<void(bool died)>& on_failure = {});
   // Resumes a server that a killed process may have left paused with whole weights.
   void ResumeIfLeftPaused(const std::string& served);
 
  private:
-  [[nodiscard]] bool Pauses() const { return dialect_.name == "vllm"; }
-  [[nodiscard]] Status Load(const std::string& path, const std::string& name);
+  [[nodiscard]] bool IsVllm() const { return dialect_.name == "vllm"; }
+  [[nodiscard]] Status Pause(KvCacheUse cache);
+  [[nodiscard]] Status Resume();
+  [[nodiscard]] Status Load(const std::string& path, const std::string& name, KvCacheUse cache);
 
   const Dialect& dialect_;
   const ServerCall call_;

@@ -110,7 +110,7 @@ def test_unused_server_replaces_stale_socket_and_exits_on_sigterm(tmp_path: Path
         assert stat.S_IMODE(path.stat().st_mode) == 0o600
         assert [card["id"] for card in client.get("/v1/models").json()["data"]] == ["tiny"]
         assert client.get("/weight_info").json() == {"weight_version": "default"}
-        assert client.post("/pause?mode=wait").json() == {"status": "paused"}
+        assert client.post("/pause?mode=keep").json() == {"status": "paused"}
         assert client.post("/resume").json() == {"status": "resumed"}
         assert "libtorch" not in Path(f"/proc/{process.pid}/maps").read_text()
         second = subprocess.run(
@@ -244,8 +244,7 @@ def test_reload_replaces_weights_and_releases_files(
     assert "weight_versions" not in before["choices"][0]
     model = random_model(tiny_base)
     model.save_pretrained(tmp_path)
-    assert client.post("/pause?mode=wait", json={}).status_code == 200
-    assert_error(client.post(CHAT, json=REQUEST), 503, "ServiceUnavailableError", "paused")
+    assert client.post("/pause?mode=keep", json={}).status_code == 200
     assert reload(client, tmp_path).status_code == 200
     assert ".safetensors" not in Path(f"/proc/{started.pid}/maps").read_text()
     assert client.post("/update_weight_version", json={"new_version": "step-7"}).json()["success"]
@@ -292,7 +291,7 @@ def test_rejected_reload_keeps_weights(
 @pytest.mark.parametrize(
     ("path", "body", "text"),
     [
-        ("/pause?mode=abort", {}, "`mode=wait`"),
+        ("/pause?mode=abort", {}, "`mode=keep`"),
         (RPC, {"method": "sleep"}, "`method`"),
         (RPC, {"method": "reload_weights"}, "`weights_path`"),
         ("/update_weight_version", {}, "`new_version`"),

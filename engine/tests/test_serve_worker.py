@@ -11,6 +11,7 @@ from typing import Any, TypeVar
 
 import torch
 from peft import LoraConfig, get_peft_model
+from spanning_replies import TOLERANCE, assert_one_update, largest_error, perturb, spans_of
 
 from warpsmith_engine.models import load_model
 from warpsmith_engine.serve.app import Api
@@ -20,6 +21,7 @@ from warpsmith_engine.serve.worker import Worker
 
 T = TypeVar("T")
 CHAT = "/v1/chat/completions"
+RPC = "/collective_rpc"
 REQUEST = {"messages": [{"role": "user", "content": "Go."}], "seed": 0, "ignore_eos": True}
 TIMEOUT_S = 300
 
@@ -66,6 +68,14 @@ class Server:
         scope["query_string"] = query.encode()
         await asyncio.wait_for(self.api.app()(scope, receive, send), TIMEOUT_S)
         return sent[0]["status"], sent[1]["body"]
+
+    async def begin_pause(self) -> asyncio.Task[tuple[int, bytes]]:
+        """Returns when the worker has the request for a pause in its queue."""
+        pause = asyncio.create_task(self.post("/pause?mode=keep", {}))
+        while self.api._running.is_set():
+            assert not pause.done()
+            await asyncio.sleep(0)
+        return pause
 
     def pause_soon(self) -> asyncio.Event:
         """Holds the worker at its third next device call until `resume`. The event reports that."""
@@ -154,49 +164,51 @@ def test_request_outlives_its_unloaded_adapter(tiny_base: Path, tmp_path: Path) 
     asyncio.run(story())
 
 
-def test_pause_waits_for_requests_under_way_and_rejects_new_ones(tiny_base: Path) -> None:
-    request = REQUEST | {"max_tokens": 8}
+def test_reply_that_spans_an_update_has_the_right_versions(tiny_base: Path, tmp_path: Path) -> None:
+    old, new = (load_model(str(tiny_base), "auto", torch.device("cpu")) for _ in range(2))
+    perturb(new, 1).save_pretrained(tmp_path)
+    models = {"default": old, "step-1": new}
+    request = REQUEST | {"max_tokens": 8, "logprobs": True}
+    request |= {"return_token_ids": True, "return_weight_versions": True}
 
     async def story() -> None:
         server = Server(tiny_base)
         held = server.pause_soon()
         under_way = asyncio.create_task(server.post(CHAT, request))
         await asyncio.wait_for(held.wait(), TIMEOUT_S)
-        pause = asyncio.create_task(server.post("/pause?mode=wait", {}))
-        while not server.api._paused:
-            assert not pause.done()
-            await asyncio.sleep(0)
-        assert (await server.post(CHAT, request))[0] == 503
-        assert not pause.done()
+        pause = await server.begin_pause()
         server.resume.set()
-        assert [(await task)[0] for task in (pause, under_way)] == [200, 200]
+        await pause
+        queued = asyncio.create_task(server.post(CHAT, request))
+        for path, body in [
+            ("/update_weight_version", {"new_version": "loading"}),
+            (RPC, {"method": "reload_weights", "kwargs": {"weights_path": str(tmp_path)}}),
+            ("/update_weight_version", {"new_version": "step-1"}),
+        ]:
+            assert (await server.post(path, body))[0] == 200
+        assert not under_way.done() and not queued.done()
         await server.post("/resume", {})
-        assert (await server.post(CHAT, request))[0] == 200
+        spanning, later = [json.loads((await task)[1]) for task in (under_way, queued)]
+        assert_one_update(spanning, "default", "step-1", models, keeps_cache=True)
+        assert spans_of(later) == [{"version": "step-1", "start": 0, "end": 8}]
+        assert largest_error(later, spans_of(later), models, keeps_cache=False) < TOLERANCE
 
     asyncio.run(story())
 
 
-def test_reload_without_pause_lets_requests_finish_with_old_weights(
-    tiny_base: Path, tmp_path: Path
-) -> None:
+def test_reply_with_an_adapter_ends_before_a_pause(tiny_base: Path, tmp_path: Path) -> None:
     model = load_model(str(tiny_base), "auto", torch.device("cpu"))
-    model.lm_head.weight.data = -model.lm_head.weight.data
-    model.save_pretrained(tmp_path)
-    request = REQUEST | {"max_tokens": 8, "logprobs": True, "return_weight_versions": True}
-
-    async def choices(server: Server) -> Any:
-        return json.loads((await server.post(CHAT, request))[1])["choices"]
+    get_peft_model(model, LoraConfig(r=4, target_modules="all-linear")).save_pretrained(tmp_path)
 
     async def story() -> None:
         server = Server(tiny_base)
-        undisturbed = await choices(server)
+        await server.post("/v1/load_lora_adapter", {"lora_name": "v1", "lora_path": str(tmp_path)})
         held = server.pause_soon()
-        under_way = asyncio.create_task(choices(server))
+        request = REQUEST | {"model": "v1", "max_tokens": 8}
+        under_way = asyncio.create_task(server.post(CHAT, request))
         await asyncio.wait_for(held.wait(), TIMEOUT_S)
-        server.worker.reload_weights(str(tmp_path))
-        await server.post("/update_weight_version", {"new_version": "step-1"})
+        pause = await server.begin_pause()
         server.resume.set()
-        assert await under_way == undisturbed
-        assert (await choices(server))[0]["logprobs"] != undisturbed[0]["logprobs"]
+        assert [(await task)[0] for task in (pause, under_way)] == [200, 200]
 
     asyncio.run(story())

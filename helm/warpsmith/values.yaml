@@ -292,7 +292,7 @@ training:
     fullWeights: false
     # The largest `lora_rank` that vllm or sglang accepts. For vllm, it is rounded up to a rank that vLLM supports.
     maxLoraRank: 64
-    # Extra flags of the server, such as --tensor-parallel-size=2 or a tool parser. vllm samples from four adapters at once
+    # Extra flags of the server, such as --tensor-parallel-size=2 or a tool parser. vllm samples from eight adapters at once
     # unless you add a larger --max-loras.
     args: []
     # Ephemeral space for pulled weights. Full training needs room for three copies of the model.

@@ -251,7 +251,7 @@ void AgentSession::OnSample(Result<ModelSampler::Sample> sample) {
   trajectory_.Spend(sample->spent);
   auto* reply = std::get_if<ModelReply>(&sample->answer);
   if (reply != nullptr && reply->stop != GenerationStop::kInterrupted)
-    return OnReply(call, std::move(*reply), sample->version);
+    return OnReply(call, std::move(*reply), std::move(sample->versions));
   OnFailure(std::move(call), sample->answer);
 }
 
@@ -287,25 +287,26 @@ void AgentSession::OnFailure(OpenCall call, const ModelAnswer& answer) {
 }
 
 void AgentSession::OnReply(const OpenCall& call, ModelReply reply,
-                           std::optional<PolicyVersion> version) {
+                           std::vector<VersionSpan> versions) {
   run_.has_replies = true;
+  const bool trains = !versions.empty();
   const uint64_t connection = call.source.connection;
   const std::string body = std::move(reply.body);
   has_full_context_ =
       run_.sampler->knows_context() && 3 * reply.prompt_tokens > 2 * run_.sampler->context_tokens();
   Generation move = SampledGeneration(std::move(reply));
-  if (version && (move.prompt.empty() || move.ids.empty()))
+  if (trains && (move.prompt.empty() || move.ids.empty()))
     return Move(Fail(ErrorCode::kInvalidInput,
                      "the model's server returns no usable token ids and log-probabilities, which "
                      "training needs"));
-  if (version) move.versions = {{0, *version}};
+  if (trains) move.versions = std::move(versions);
   move.next = ToolRequest{std::string(kShellTool), CommandsIn(run_.dialect->api, body)};
   move.system = call.request.system;
   move.user = call.request.news;
   if (call.has_streamed) endpoint_->EndStream(connection, true);
   // The worker would drop an oversized step and mask the episode.
-  if (BytesOf(move) > kMaxStepBytes || (version && std::ssize(move.prompt) + std::ssize(move.ids) >
-                                                       run_.sampler->context_tokens())) {
+  if (BytesOf(move) > kMaxStepBytes ||
+      (trains && std::ssize(move.prompt) + std::ssize(move.ids) > run_.sampler->context_tokens())) {
     if (call.has_streamed) return;
     failures_.CallEnded(CallFailure::kContextLength);
     return endpoint_->Respond(connection, ContextLengthError(fmt::format(

@@ -82,7 +82,7 @@ class AgentSession {
   void DropCall();
   void OnSample(Result<ModelSampler::Sample> sample);
   void OnFailure(OpenCall call, const ModelAnswer& answer);
-  void OnReply(const OpenCall& call, ModelReply reply, std::optional<PolicyVersion> version);
+  void OnReply(const OpenCall& call, ModelReply reply, std::vector<VersionSpan> versions);
   void Conclude();
   [[nodiscard]] Generation Action(NextMove next);
   void Move(Result<Generation> move);

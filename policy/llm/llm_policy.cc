@@ -239,7 +239,7 @@ void LlmPolicy::Answered(Desk& desk, const Request& request, Result<ModelSampler
   if (!sample) return Finish(desk, request, tl::unexpected(sample.error()));
   Result<Generation> move = MoveFor(desk, request, std::move(sample->answer));
   if (move) move->spent = sample->spent;
-  if (move && sample->version) move->versions = {{0, *sample->version}};
+  if (move && !sample->versions.empty()) move->versions = std::move(sample->versions);
   Finish(desk, request, std::move(move));
 }
 

@@ -41,8 +41,8 @@ ModelRoom::ModelRoom(const std::string& models_file, int devices)
       const auto call = [&replica, model = &server, stop = stopping.get_token()](
                             const std::string& path, const std::string& body) {
         // An update that has paused the server is finished, so that the server resumes.
-        const bool may_end = body.empty() || path.starts_with("/pause");
-        return CallWeightRoute(*model, replica, path, body, may_end ? stop : std::stop_token());
+        return CallWeightRoute(*model, replica, path, body,
+                               body.empty() ? stop : std::stop_token());
       };
       own.push_back(
           updates_.emplace(&server, std::make_unique<WeightUpdates>(server, call))->second.get());

@@ -9,6 +9,7 @@
 
 #include "common/model/policy_kind.h"
 #include "common/model/trajectory.h"
+#include "common/serving/core/token_versions.h"
 #include "common/serving/core/weights_name.h"
 #include "common/serving/http_call.h"
 #include "common/wire/json.h"
@@ -38,27 +39,26 @@ bool SendsSeed(const PolicySpec& spec, const ModelServer& server) {
 }
 
 Status PushTo(const ModelServer& server, size_t replica, const WeightsAnnouncement& weights,
-              const std::stop_token& stop) {
+              const std::vector<uint64_t>& steps_in_use, const std::stop_token& stop) {
   const HttpEndpoint& puller = server.replicas[replica].puller;
-  const auto reply = CallServer(puller, "/v1/weights", JsonLine(ToJson(weights)), stop);
+  Json body = ToJson(weights);
+  body["steps_in_use"] = steps_in_use;
+  const auto reply = CallServer(puller, "/v1/weights", JsonLine(body), stop);
   if (reply) return {};
   return Wrap(reply.error(), fmt::format("the puller of model {}, replica {}, for weights {}",
                                          server.name, replica, ToString(weights.version)));
 }
 
-// Returns the version that wrote the reply, or nothing if no server had the weights that were
-// asked for.
-std::optional<PolicyVersion> SampledVersion(const ModelAnswer& answer,
-                                            const WeightsAnnouncement& asked) {
+// Returns the versions that wrote the reply, or none if no server had the weights that were asked
+// for.
+std::vector<VersionSpan> SampledVersions(const ModelAnswer& answer,
+                                         const WeightsAnnouncement& asked) {
   if (const auto* none = std::get_if<NoModel>(&answer);
       none && (none->unknown_model || none->unavailable))
-    return std::nullopt;
+    return {};
   const auto* reply = std::get_if<ModelReply>(&answer);
-  if (reply == nullptr || asked.kind == WeightsKind::kAdapter) return asked.version;
-  // Another worker may have moved the server on to a newer version.
-  const auto named = ParseWeightsName(reply->weights);
-  if (!named || named->run != asked.run || named->version < asked.version) return std::nullopt;
-  return named->version;
+  if (reply == nullptr || asked.kind == WeightsKind::kAdapter) return {{0, asked.version}};
+  return TokenVersions(*reply, asked).value_or(std::vector<VersionSpan>());
 }
 
 // `cached_tokens` are a part of `prompt_tokens`.
@@ -137,10 +137,12 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
       replicas = std::move(route->replicas);
       request.prompt.exact_sampling = true;
       request.prompt.stop_ids = route->weights.stop_ids;
-      if (route->weights.kind == WeightsKind::kAdapter)
+      if (route->weights.kind == WeightsKind::kAdapter) {
         request.prompt.adapter = WeightsName(route->weights);
-      else
+      } else {
         request.prompt.names_weights = true;
+        request.prompt.cache_salt = WeightsName(route->weights);
+      }
       pending.weights = std::move(route->weights);
       pending.pin = std::move(route->pin);
     }
@@ -167,8 +169,8 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
 
   void Answered(Pending pending, ModelAnswer answer, int timeouts) {
     Sample sample{.answer = std::move(answer)};
-    if (pending.weights) sample.version = SampledVersion(sample.answer, *pending.weights);
-    if (pending.weights && !sample.version) {
+    if (pending.weights) sample.versions = SampledVersions(sample.answer, *pending.weights);
+    if (pending.weights && sample.versions.empty()) {
       if (++pending.resends <= kMostResends) return Dispatch(std::move(pending), true);
       return Finish(pending,
                     Fail(ErrorCode::kUnavailable,

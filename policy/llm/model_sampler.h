@@ -38,8 +38,8 @@ class ModelSampler {
   };
   struct Sample {
     ModelAnswer answer;
-    std::optional<PolicyVersion> version;  // Only a trained model has one.
-    Spending spent;                        // This includes the attempts that timed out.
+    std::vector<VersionSpan> versions;  // Only a trained model has them.
+    Spending spent;                     // This includes the attempts that timed out.
   };
   // kNotFound: Follow has not been called. kUnavailable: the servers cannot load the weights.
   // It is called once, on any thread and with no lock held, and must not block. A request that is

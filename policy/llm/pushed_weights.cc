@@ -69,12 +69,11 @@ void PushedWeights::PushAgain(bool keep_unreachable) {
   wake_.notify_all();
 }
 
-WeightsAnnouncement PushedWeights::CoveringPins(WeightsAnnouncement weights) const {
+std::vector<uint64_t> PushedWeights::PinnedSteps() const {
+  std::vector<uint64_t> steps;
   for (const auto& [step, pin] : pins_)
-    if (!pin.expired() && step < weights.version.step)
-      weights.staleness =
-          std::max(weights.staleness, static_cast<uint32_t>(weights.version.step - step));
-  return weights;
+    if (!pin.expired()) steps.push_back(step);
+  return steps;
 }
 
 std::optional<PushedWeights::Route> PushedWeights::RouteFor(
@@ -124,9 +123,10 @@ void PushedWeights::Run(size_t replica, const std::stop_token& stop) {
       wake_.wait_for(lock, stop, replicas_[replica].due - now, new_round);
       continue;
     }
-    Loaded pushing{CoveringPins(*weights_), pin_};
+    Loaded pushing{*weights_, pin_};
+    const std::vector<uint64_t> steps_in_use = PinnedSteps();
     lock.unlock();
-    Status pushed = push_(replica, pushing.weights, stop);
+    Status pushed = push_(replica, pushing.weights, steps_in_use, stop);
     lock.lock();
     ReplicaState& state = replicas_[replica];
     state.loaded.reset();

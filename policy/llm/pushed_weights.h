@@ -30,9 +30,10 @@ class PushedWeights {
  public:
   // Returns when the replica serves the weights. kInvalidInput means that it rejects them.
   using Push =
-      std::function<Status(size_t replica, const WeightsAnnouncement&, const std::stop_token&)>;
+      std::function<Status(size_t replica, const WeightsAnnouncement&,
+                           const std::vector<uint64_t>& steps_in_use, const std::stop_token&)>;
 
-  // While a copy of a version's pin exists, every push has a `staleness` that covers the version.
+  // While a copy of a version's pin exists, every push lists the version in `steps_in_use`.
   // The puller then keeps its adapter, however long a reply takes.
   using Pin = std::shared_ptr<const void>;
 
@@ -74,7 +75,7 @@ class PushedWeights {
   void PushAgain(bool keep_unreachable);
   void ForgetLoaded();
   [[nodiscard]] bool IsWithinStaleness(const PolicyVersion& version) const;
-  [[nodiscard]] WeightsAnnouncement CoveringPins(WeightsAnnouncement weights) const;
+  [[nodiscard]] std::vector<uint64_t> PinnedSteps() const;
 
   const Push push_;
   const std::function<void()> changed_;

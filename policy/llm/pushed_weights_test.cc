@@ -37,7 +37,7 @@ class PushedWeightsTest : public ::testing::Test {
  protected:
   PushedWeights weights_{
       2,
-      [this](size_t replica, const WeightsAnnouncement&, const std::stop_token&) {
+      [this](size_t replica, const WeightsAnnouncement&, const auto&, const std::stop_token&) {
         return answers_.at(replica).Pop().value_or(Status());
       },
       [this] { changes_.Push(1); }, std::chrono::hours(1)};
@@ -125,25 +125,29 @@ TEST_F(PushedWeightsTest, OldWeightsAreNotUsedOnceAServerHasAnsweredWithoutThem)
   EXPECT_TRUE(route && route->replicas.empty());
 }
 
-TEST(PushedWeights, PushesCoverAnOldVersionUntilItsLastRequestEnds) {
-  BoundedQueue<WeightsAnnouncement> pushes(100);
-  const auto push = [&](size_t, const WeightsAnnouncement& one, const std::stop_token&) {
-    pushes.Push(one);
+TEST(PushedWeights, PushesListAnOldVersionUntilItsLastRequestEnds) {
+  BoundedQueue<std::vector<uint64_t>> pushes(100);
+  BoundedQueue<int> changes(100);
+  const auto push = [&](size_t, const WeightsAnnouncement&, const std::vector<uint64_t>& in_use,
+                        const std::stop_token&) {
+    pushes.Push(in_use);
     return Status();
   };
   PushedWeights weights(
-      1, push, [] {}, std::chrono::hours(1));
+      1, push, [&] { changes.Push(1); }, std::chrono::hours(1));
   weights.KeepAlive();
-  const auto pushed_staleness = [&](uint64_t step) {
-    weights.Follow({.version = {1, step}, .staleness = 1});
-    return pushes.Pop().value_or(WeightsAnnouncement()).staleness;
+  const auto pushed_steps = [&](uint64_t step) {
+    weights.Follow({.version = {1, step}, .staleness = 16});
+    EXPECT_TRUE(changes.Pop());
+    return pushes.Pop().value_or(std::vector<uint64_t>());
   };
-  EXPECT_EQ(pushed_staleness(2), 1U);
+  EXPECT_THAT(pushed_steps(2), ElementsAre(2));
   auto request = weights.RouteFor({});
-  EXPECT_EQ(pushed_staleness(3), 1U);
-  EXPECT_EQ(pushed_staleness(5), 3U);
+  EXPECT_THAT(pushed_steps(3), ElementsAre(2, 3));
+  EXPECT_THAT(pushed_steps(4), ElementsAre(2, 3, 4)) << "new requests use 3 until 4 is loaded";
+  EXPECT_THAT(pushed_steps(5), ElementsAre(2, 4, 5));
   request.reset();
-  EXPECT_EQ(pushed_staleness(6), 1U);
+  EXPECT_THAT(pushed_steps(6), ElementsAre(5, 6));
 }
 
 }  // namespace

@@ -57,7 +57,8 @@ std::string WeightUpdates::failure() const {
 }
 
 Status WeightUpdates::Update(const std::string& next, const std::string& served) {
-  return reloader_.Reload(next, served, [&](bool died) {
+  // The requests of a `kind: llm` run name no version, so they cannot keep cached prefixes apart.
+  return reloader_.Reload(next, served, KvCacheUse::kClear, [&](bool died) {
     if (!died || std::exchange(fatal_, seen_) == seen_) refused_.insert(seen_);
   });
 }

@@ -1,5 +1,5 @@
-// Moves a model's server on to the newest checkpoint of somebody's trainer, between two replies:
-// none is lost, and none is written by two versions (weight_reloader.h).
+// Moves a model's server on to the newest checkpoint of an external trainer. Replies in flight
+// continue with the new weights (weight_reloader.h).
 //
 // The server calls its weights by the checkpoint's path, and names them in each reply
 // (core/dialect.h). It is the only one to know what it has: of several workers before it one at a

@@ -27,16 +27,16 @@ struct FakeServer {
       const Json info = {{"weight_version", version}, {"data", {{{"root", "base"}}}}};
       return info.dump();
     }
-    asked.push_back(path);
-    if (path == "/pause?mode=wait") {
+    asked.push_back(path == "/continue_generation" ? "/resume" : path);
+    if (path == "/pause?mode=keep" || path == "/pause_generation") {
       paused = true;
-      if (!replies_end) return refuse(ErrorCode::kUnavailable);
+      if (!answers_pause) return refuse(ErrorCode::kUnavailable);
     }
-    if (path == "/resume") paused = false;
+    if (asked.back() == "/resume") paused = false;
     if (path == "/update_weight_version") version = body["new_version"].get<std::string>();
     if (path == "/collective_rpc" || path == "/update_weights_from_disk") {
       const bool vllm = path == "/collective_rpc";
-      EXPECT_EQ(paused, vllm);
+      EXPECT_TRUE(paused);
       const std::string from = vllm ? body["kwargs"]["weights_path"] : body["model_path"];
       if (dies) away = true;
       if (dies || from.find(bad) != std::string::npos) {
@@ -55,7 +55,7 @@ struct FakeServer {
   ModelServer config{.name = "served"};
   std::string weights = "base", version = "default", bad = "nothing is";
   bool paused = false, away = false, dies = false;  // in the middle of an update
-  bool replies_end = true;                          // before the worker does
+  bool answers_pause = true;
   std::vector<std::string> asked;
 };
 
@@ -202,7 +202,7 @@ TEST_P(WeightUpdatesTest, OneOfWhichItDiedTwiceIsLeft) {
 using VllmUpdates = WeightUpdatesTest;
 INSTANTIATE_TEST_SUITE_P(Dialects, VllmUpdates, ::testing::Values("vllm"));
 
-TEST_P(VllmUpdates, AWorkerThatDiedLeavesNoServerPaused) {
+TEST_P(WeightUpdatesTest, AWorkerThatDiedLeavesNoServerPaused) {
   Save("checkpoint-5");
   server_.paused = true;
   server_.version = "loading", server_.weights = "a mixture";
@@ -217,9 +217,9 @@ TEST_P(VllmUpdates, AWorkerThatDiedLeavesNoServerPaused) {
   EXPECT_FALSE(server_.paused);
 }
 
-TEST_P(VllmUpdates, AWorkerThatIsStoppedBeforeTheLastRepliesEndLeavesNoServerPaused) {
+TEST_P(WeightUpdatesTest, APauseWithoutAnAnswerLeavesNoServerPaused) {
   Save("checkpoint-5");
-  server_.replies_end = false;
+  server_.answers_pause = false;
   Look(updates_);
   EXPECT_FALSE(server_.paused);
   EXPECT_EQ(server_.weights, "base");

@@ -25,13 +25,15 @@ CHAT = {"messages": [{"role": "user", "content": PROMPT}], "seed": 1, "max_token
 
 
 @contextlib.contextmanager
-def started(kind: str, base: Path, flags: list[str], folder: Path) -> Iterator[RealServer]:
+def started(
+    kind: str, base: Path, flags: list[str], folder: Path, **variables: str
+) -> Iterator[RealServer]:
     program = {
         "vllm": ["vllm", "serve", str(base)],
         "sglang": ["python3", "-m", "sglang.launch_server", f"--model-path={base}"],
     }[kind]
     words = [*program, f"--served-model-name={MODEL}", f"--api-key={KEY}", *flags]
-    variables = {"VLLM_ALLOW_RUNTIME_LORA_UPDATING": "1"}
+    variables["VLLM_ALLOW_RUNTIME_LORA_UPDATING"] = "1"
     server = RealServer(kind, Command(words, variables), free_port(), folder)
     try:
         server.start()
@@ -111,8 +113,8 @@ def test_a_long_reply_neither_delays_new_versions_nor_loses_its_adapter(
     puller = [BIN / "warpsmith-puller", "--models=models.toml", "--model", MODEL]
     client = httpx.Client(headers={"Authorization": f"Bearer {KEY}"}, timeout=900, trust_env=False)
 
-    def announce(step: int, staleness: int) -> bool:
-        weights = {"run": 1, "kind": "adapter", "sha256": "ab", "staleness": staleness}
+    def announce(step: int, *steps_in_use: int) -> bool:
+        weights = {"run": 1, "kind": "adapter", "sha256": "ab", "steps_in_use": steps_in_use}
         weights["version"] = {"incarnation": 1, "step": step}
         with contextlib.suppress(httpx.ConnectError):
             client.post(f"http://{address}/v1/weights", json=weights).raise_for_status()
@@ -124,18 +126,18 @@ def test_a_long_reply_neither_delays_new_versions_nor_loses_its_adapter(
         running([*puller, "--listen", address], tmp_path, "puller.log"),
         ThreadPoolExecutor() as pool,
     ):
-        await_("the puller", lambda: announce(0, staleness=0))
+        await_("the puller", lambda: announce(0))
         request = CHAT | {"max_tokens": 1500, "ignore_eos": True}
         request["model" if server.kind == "vllm" else "lora_path"] = names[0]
         reply = pool.submit(client.post, f"{server.url}/v1/chat/completions", json=request)
         # A later, short request has passed the front end only after the long one has.
         client.post(f"{server.url}/v1/chat/completions", json=request | CHAT).raise_for_status()
-        assert announce(1, staleness=0) and announce(2, staleness=0)
+        assert announce(1) and announce(2)
         assert not reply.done()
-        # A worker raises the staleness like this while it waits for a reply of an old version.
-        await_("the reply", lambda: announce(2, staleness=2) and reply.done(), 900)
+        # A worker lists an old version like this while it waits for a reply of it.
+        await_("the reply", lambda: announce(2, 0) and reply.done(), 900)
         assert reply.result().json()["usage"]["completion_tokens"] == 1500
-        await_("the unloading", lambda: announce(2, 0) and not (served / names[1]).exists())
+        await_("the unloading", lambda: announce(2) and not (served / names[0]).exists())
         listed = client.get(f"{server.url}/v1/models").json()["data"]
         assert [card["id"] for card in listed if card["parent"]] == [names[2]]
         unload = "/v1" * (server.kind == "vllm") + "/unload_lora_adapter"
@@ -177,8 +179,10 @@ def test_the_mock_answers_like_the_server(server: RealServer, base: Path, tmp_pa
         ("/load_lora_adapter", adapter | {"lora_path": absent}),
         *[("/load_lora_adapter", adapter)] * 2,
         *[("/unload_lora_adapter", {"lora_name": "x"})] * 2,
+        ("/pause_generation", {"mode": "retract"}),
         ("/update_weights_from_disk", {"model_path": absent, "weight_version": "1"}),
         ("/update_weights_from_disk", {"model_path": str(base), "weight_version": "1"}),
+        ("/continue_generation", {"torch_empty_cache": True}),
     ]
     with FakeSglang() as mock:
         for path, body in requests:

@@ -2,6 +2,10 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
+#include "common/serving/core/refusal.h"
+
 namespace warpsmith {
 namespace {
 
@@ -35,6 +39,24 @@ TEST_F(TriesTest, WhoHadNoLuckWithAServerThatRepliesToOthersLosesATurn) {
   EXPECT_EQ(after, AfterTry::kLost);
 }
 
+TEST_F(TriesTest, APausedServerIsRetriedSoonAndCausesNoBackoff) {
+  EXPECT_EQ(End({Kind::kPaused, 503, {}}), AfterTry::kAgain);
+  while (now_ < TimePoint{} + 30s) {
+    const Duration paused = now_ - TimePoint{};
+    ASSERT_EQ(End({Kind::kPaused, 503, {}}), AfterTry::kAgain);
+    ASSERT_LE(tries_.wait(), std::clamp<Duration>(paused / 8, 2ms, 1s));
+  }
+  EXPECT_EQ(End({Kind::kAway, 503, {}}), AfterTry::kAgain);
+  EXPECT_EQ(tries_.wait(), kRules.backoff);
+}
+
+TEST_F(TriesTest, AServerThatStaysPausedIsGivenUpAndCostsNoTurn) {
+  AfterTry after = AfterTry::kAgain;
+  while (after == AfterTry::kAgain) after = End({Kind::kPaused, 503, {}}, true);
+  EXPECT_EQ(after, AfterTry::kRefused);
+  EXPECT_GT(now_, TimePoint{} + kRules.patience);
+}
+
 TEST_F(TriesTest, ItWaitsAsTheServerAsks) {
   EXPECT_EQ(End({Kind::kAway, 429, 30s}), AfterTry::kAgain);
   EXPECT_EQ(now_, TimePoint{} + 30s);
@@ -51,6 +73,14 @@ TEST_F(TriesTest, ARefusalIsHopelessUnlessTheServerRepliedBefore) {
   EXPECT_EQ(End({Kind::kRefused, 401, {}}, true), AfterTry::kRefused);
   EXPECT_EQ(End({Kind::kRefused, 400, {}}, false), AfterTry::kRefused);
   EXPECT_EQ(End({Kind::kRefused, 400, {}}, true), AfterTry::kLost);
+}
+
+// The body is that of vLLM 0.36 (tests/servers/test_in_flight.py).
+TEST(IsPausedRefusal, TellsAPauseFromAnOverload) {
+  EXPECT_TRUE(IsPausedRefusal(
+      503, R"({"error":{"message":"Generation is paused. Please retry after it resumes."}})"));
+  EXPECT_FALSE(IsPausedRefusal(503, R"({"error":{"message":"Overloaded"}})"));
+  EXPECT_FALSE(IsPausedRefusal(403, R"({"error":{"message":"Your account is paused"}})"));
 }
 
 TEST(KindOfStatus, WhatHelps) {

@@ -19,19 +19,21 @@ Routes:
         `min_p`, `seed`, `ignore_eos`, `logprobs`, `return_token_ids`, `chat_template_kwargs`,
         `tools` and `tool_choice`. Log-probabilities are the model's own, before temperature and
         truncation. `token_ids` includes a sampled end-of-sequence id. A client that disconnects
-        frees its slot. With `return_weight_versions`, the choice has `weight_versions`: one span
-        {version, start, end} over all tokens. A paused server returns 503.
+        frees its slot. With `return_weight_versions`, the choice has `weight_versions`: a span
+        {version, start, end} for each `weight_version` under which tokens were sampled.
     POST /v1/load_lora_adapter {lora_name, lora_path}
         Reads a PEFT adapter folder completely. Returns 400 if the name is taken or the adapter is
         unusable, and 404 if the folder does not exist.
     POST /v1/unload_lora_adapter {lora_name}
         Forgets an adapter, or returns 404. Requests under way finish with it.
-    POST /pause?mode=wait, POST /resume
-        A pause returns when the requests under way have ended. Other modes are rejected.
+    POST /pause?mode=keep, POST /resume
+        A pause freezes the requests under way, and new ones wait for the resume. Other modes are
+        rejected. Requests with an adapter finish before a pause or a reload.
     POST /collective_rpc {method: "reload_weights", kwargs: {weights_path}}
         Replaces all weights with those of a model folder, or of BASE, and keeps no file open.
-        Requests under way finish with the old weights. Adapters stay loaded. Returns 400 and keeps
-        the old weights unless the tensors are finite and match the model's in name and shape.
+        Requests under way continue with the new weights and their old KV cache, whatever a pause's
+        `clear_cache` says. Adapters stay loaded. Returns 400 and keeps the old weights unless the
+        tensors are finite and match the model's in name and shape.
     POST /update_weight_version {new_version}, GET /weight_info
         Set and return `weight_version`, a label that starts as "default". A reload leaves it as is.
 

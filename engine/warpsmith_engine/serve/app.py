@@ -28,9 +28,9 @@ _CLIENT_CLOSED_REQUEST = 499
 
 
 class Api:
-    """Holds the names of the loaded adapters, the weights' version and the pause state.
+    """Holds the names of the loaded adapters, and the requests that arrive during a pause.
 
-    A request keeps the adapter and the version that it found on arrival.
+    A request keeps the adapter that it found on arrival.
     """
 
     def __init__(self, options: ServerOptions, worker: Worker) -> None:
@@ -38,8 +38,8 @@ class Api:
         self._worker = worker
         self._adapters: dict[str, Adapter] = {}
         self._adapters_lock = asyncio.Lock()
-        self._weight_version = "default"
-        self._paused = False
+        self._running = asyncio.Event()
+        self._running.set()
         self._under_way: set[asyncio.Future[Json]] = set()
         self._prompt_tokens = 0
         self._generated_tokens = 0
@@ -89,13 +89,7 @@ class Api:
         adapter = self._adapters.get(chat.model)
         if adapter is None and chat.model != self._options.name:
             raise _not_found(f"The model `{chat.model}` does not exist.", "model")
-        if self._paused:
-            raise ApiError(
-                "The server is paused for a weight update; retry later.",
-                status=503,
-                kind="ServiceUnavailableError",
-            )
-        version = self._weight_version
+        await self._running.wait()
         reply = asyncio.wrap_future(self._worker.complete(chat, adapter))
         self._under_way.add(reply)
         # After the body, the only message that can arrive is the client's disconnect.
@@ -107,9 +101,6 @@ class Api:
             body = reply.result()
             self._prompt_tokens += body["usage"]["prompt_tokens"]
             self._generated_tokens += body["usage"]["completion_tokens"]
-            if chat.return_weight_versions:
-                span = {"version": version, "start": 0, "end": body["usage"]["completion_tokens"]}
-                body["choices"][0]["weight_versions"] = [span]
             return _json(body)
         finally:
             self._under_way.remove(reply)
@@ -141,14 +132,13 @@ class Api:
         return Response(f"Success: LoRA adapter {name!r} removed successfully.")
 
     async def _weight_info(self, request: Request) -> Response:
-        return _json({"weight_version": self._weight_version})
+        return _json({"weight_version": self._worker.weight_version})
 
     async def _pause(self, request: Request) -> Response:
-        if request.query_params.get("mode") != "wait":
-            raise ApiError("The embedded server pauses only with `mode=wait`.", "mode")
-        self._paused = True
-        if self._under_way:
-            await asyncio.wait(self._under_way)
+        if request.query_params.get("mode") != "keep":
+            raise ApiError("The embedded server pauses only with `mode=keep`.", "mode")
+        self._running.clear()
+        await asyncio.wrap_future(self._worker.set_paused(True))
         return _json({"status": "paused"})
 
     async def _reload_weights(self, request: Request) -> Response:
@@ -168,11 +158,12 @@ class Api:
         version = field(parse_body(await request.body()), "new_version", str)
         if version is None:
             raise ApiError("`new_version` must be a string.", "new_version")
-        self._weight_version = version
+        await asyncio.wrap_future(self._worker.set_weight_version(version))
         return _json({"success": True, "new_version": version})
 
     async def _resume(self, request: Request) -> Response:
-        self._paused = False
+        self._running.set()
+        await asyncio.wrap_future(self._worker.set_paused(False))
         return _json({"status": "resumed"})
 
 

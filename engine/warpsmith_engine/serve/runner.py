@@ -50,9 +50,9 @@ class ModelRunner:
         return read_weights(path, self._model)
 
     def replace_weights(self, weights: dict[str, Tensor]) -> None:
-        """Takes over the result of `read_weights`. No sequence may be running."""
+        """Takes over the result of `read_weights`. Running sequences keep their KV cache."""
         # An adapter that is still selected may be merged with the old weights.
-        self.release()
+        self._drop_adapters()
         copy_weights(weights, self._model)
         self.synchronize()
 
@@ -76,8 +76,7 @@ class ModelRunner:
 
     def release(self) -> None:
         """Drops all adapters. On CUDA it also frees the cache, for programs that share the GPU."""
-        self._lora.select([])
-        self._graphs.clear()
+        self._drop_adapters()
         if self._device.type == "cuda":
             self.cache = KvCache()
             torch.cuda.empty_cache()
@@ -86,6 +85,10 @@ class ModelRunner:
         """Waits until the device has finished all queued work."""
         if self._device.type == "cuda":
             torch.cuda.synchronize(self._device)
+
+    def _drop_adapters(self) -> None:
+        self._lora.select([])
+        self._graphs.clear()
 
     def _run_eagerly(
         self,

@@ -31,6 +31,20 @@ class _Loaded(NamedTuple):
     scheduler: "Scheduler"
 
 
+class _Reply(NamedTuple):
+    request: ChatRequest
+    future: Future[Json]
+    # The weights' version from each of these token indexes on.
+    versions: dict[int, str]
+
+    def spans(self, tokens: int) -> list[Json]:
+        ends = [*self.versions, tokens][1:]
+        return [
+            {"version": version, "start": start, "end": end}
+            for (start, version), end in zip(self.versions.items(), ends, strict=True)
+        ]
+
+
 class Worker:
     """Runs jobs and decode steps in turn on one thread, which blocks while there are none.
 
@@ -41,7 +55,9 @@ class Worker:
         self._options = options
         self._jobs: queue.SimpleQueue[Callable[[], None]] = queue.SimpleQueue()
         self._loaded: _Loaded | None = None
-        self._pending: dict[Sequence, tuple[ChatRequest, Future[Json]]] = {}
+        self._pending: dict[Sequence, _Reply] = {}
+        self._paused = False
+        self.weight_version = "default"  # Only the worker's thread writes this label.
         self._using_device: Callable[[], contextlib.AbstractContextManager[None]]
         self._gather_s = 0.0
         # If the model's name is an adapter's, that one answers under it until weights are reloaded.
@@ -63,9 +79,26 @@ class Worker:
         return future
 
     def reload_weights(self, path: str) -> Future[None]:
-        """Replaces the model's weights. Earlier requests first finish with the old ones."""
+        """Replaces the model's weights between two decode steps."""
+        return self._submit(partial(self._reload, path))
+
+    def set_paused(self, paused: bool) -> Future[None]:
+        """Stops or continues the decode steps."""
+        return self._submit(partial(self._set_paused, paused))
+
+    def set_weight_version(self, version: str) -> Future[None]:
+        """Labels the tokens of all later decode steps."""
+        return self._submit(partial(self._set_weight_version, version))
+
+    def _submit(self, work: Callable[[], None]) -> Future[None]:
         future: Future[None] = Future()
-        self._jobs.put(partial(self._reload, path, future))
+
+        def job() -> None:
+            with _reporting_errors(future):
+                work()
+                future.set_result(None)
+
+        self._jobs.put(job)
         return future
 
     def _on_device(self, work: Callable[[], _T]) -> _T:
@@ -75,12 +108,12 @@ class Worker:
 
     def _run(self) -> None:
         while True:
-            if not self._pending:
+            if self._paused or not self._pending:
                 self._jobs.get()()
                 self._gather()
             for _ in range(self._jobs.qsize()):
                 self._jobs.get()()
-            if self._pending:
+            if self._pending and not self._paused:
                 self._step()
 
     def _gather(self) -> None:
@@ -136,7 +169,7 @@ class Worker:
             codec, scheduler = self._load()
             sequence = codec.encode(request, adapter or self._default_adapter())
             scheduler.add(sequence)
-            self._pending[sequence] = (request, future)
+            self._pending[sequence] = _Reply(request, future, {0: self.weight_version})
             future.add_done_callback(lambda _: sequence.cancel())
 
     def _default_adapter(self) -> "Adapter | None":
@@ -152,16 +185,30 @@ class Worker:
             runner = self._load().scheduler.runner
             future.set_result(self._on_device(partial(runner.load_adapter, path)))
 
-    def _reload(self, path: str, future: Future[None]) -> None:
-        with _reporting_errors(future):
-            runner = self._load().scheduler.runner
-            while self._pending:
-                self._step()
-            is_own = path == self._options.base
-            source = self._named_adapter.base if is_own and self._named_adapter else path
-            self._on_device(partial(runner.replace_weights, runner.read_weights(source)))
-            self._has_own_weights = is_own
-            future.set_result(None)
+    def _reload(self, path: str) -> None:
+        runner = self._load().scheduler.runner
+        self._finish_adapter_replies()
+        is_own = path == self._options.base
+        source = self._named_adapter.base if is_own and self._named_adapter else path
+        self._on_device(partial(runner.replace_weights, runner.read_weights(source)))
+        self._has_own_weights = is_own
+
+    def _set_paused(self, paused: bool) -> None:
+        if paused:
+            self._finish_adapter_replies()
+        self._paused = paused
+
+    def _finish_adapter_replies(self) -> None:
+        """An adapter fits only the weights that it was trained on, so its replies end on those."""
+        while any(sequence.adapter is not None for sequence in self._pending):
+            self._step()
+
+    def _set_weight_version(self, version: str) -> None:
+        self.weight_version = version
+        for sequence, reply in self._pending.items():
+            reply.versions.pop(len(sequence.token_ids), None)
+            if version != next(reversed(reply.versions.values()), None):
+                reply.versions[len(sequence.token_ids)] = version
 
     def _step(self) -> None:
         codec, scheduler = self._load()
@@ -177,10 +224,14 @@ class Worker:
             with contextlib.suppress(Exception):
                 self._on_device(scheduler.runner.release)
         for sequence in finished:
-            request, future = self._pending.pop(sequence)
-            with _reporting_errors(future):
-                if not future.cancelled():
-                    future.set_result(codec.decode(request, sequence))
+            reply = self._pending.pop(sequence)
+            with _reporting_errors(reply.future):
+                if reply.future.cancelled():
+                    continue
+                body = codec.decode(reply.request, sequence)
+                if reply.request.return_weight_versions:
+                    body["choices"][0]["weight_versions"] = reply.spans(len(sequence.token_ids))
+                reply.future.set_result(body)
 
 
 @contextlib.contextmanager

@@ -263,8 +263,8 @@ def refuses_checkpoints(_, asked):
 
 def test_a_refused_checkpoint_holds_the_run(folder, server):
     write_checkpoint(folder / "refusing/checkpoint-3")
-    # The poll after the update shows that the worker has recorded the refusal.
-    await_("the refusal", lambda: any("model_path" in asked for asked in server.requests[:-1]))
+    # The poll after the update and the resume shows that the worker has recorded the refusal.
+    await_("the refusal", lambda: any("model_path" in asked for asked in server.requests[:-2]))
     said = warpsmith(folder, "run", "--detach", run_file(folder, "kind: llm, model: refusing, max_tokens: 1000", 4))
     run = said.partition("run ")[2].split()[0]
     await_("the hold", lambda: "failed weight update" in warpsmith(folder, "status", run))
@@ -308,8 +308,8 @@ def test_checkpoints(folder, server, dialect):
     sampling = {(asked["temperature"], asked["top_p"]) for asked in server.requests if "messages" in asked}
     assert sampling == {(1, 1)}, "the trainer's distribution does not depend on the server's defaults"
     told = [asked["path"] for asked in server.requests if "completions" not in asked["path"]]
-    update = {"sglang": ["/update_weights_from_disk"],
-              "vllm": ["/resume", "/pause?mode=wait", "/update_weight_version", "/collective_rpc",
+    update = {"sglang": ["/continue_generation", "/pause_generation", "/update_weights_from_disk", "/continue_generation"],
+              "vllm": ["/resume", "/pause?mode=keep", "/update_weight_version", "/collective_rpc",
                        "/update_weight_version", "/resume"]}[dialect]
     assert [path for path in told if not path.endswith("_info")] == update, told
 

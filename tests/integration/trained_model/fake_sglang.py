@@ -10,6 +10,7 @@ import threading
 from pathlib import Path
 
 KEY, ADMIN_KEY = "ordinary-key", "admin-key"
+PAUSE_ROUTES = {"/pause_generation": "paused", "/continue_generation": "continued"}
 ADMIN_ROUTES = ("/load_lora_adapter", "/unload_lora_adapter", "/update_weights_from_disk")
 KERNEL = """/* warpsmith
 launches: [{kernel: k, block: 64, grid: 1, args: "x, y, n"}]
@@ -44,7 +45,7 @@ class FakeSglang(http.server.ThreadingHTTPServer):
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def answer(self, path, key, body):
-        admin = path in ADMIN_ROUTES
+        admin = path in ADMIN_ROUTES or path in PAUSE_ROUTES
         if admin and self.admin_key is None:
             return 403, {"error": NO_ADMIN_KEY}
         if key != f"Bearer {self.admin_key if admin else KEY}":
@@ -57,6 +58,8 @@ class FakeSglang(http.server.ThreadingHTTPServer):
             return self.unload(body["lora_name"])
         if path == "/load_lora_adapter":
             return self.load(body["lora_name"], Path(body["lora_path"]))
+        if path in PAUSE_ROUTES:
+            return 200, {"message": f"Generation {PAUSE_ROUTES[path]} successfully."}
         if path == "/update_weights_from_disk":
             return self.update(body["weight_version"], Path(body["model_path"]))
         if path == "/v1/chat/completions":

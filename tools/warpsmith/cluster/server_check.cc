@@ -21,6 +21,7 @@ namespace {
 
 constexpr uint64_t kGapSamples = 4;
 constexpr int64_t kProbeTokens = 32;
+constexpr int kAdvisedAdapterSlots = 8;  // A long reply keeps its adapter for several steps.
 constexpr Duration kConnectProbe = std::chrono::seconds(4);
 
 // Starts a model's engine only when a server has answered, because that can take minutes.
@@ -260,10 +261,12 @@ class ReplicaCheck {
   // vLLM reports --max-loras only as a label of this metric.
   void CheckAdapterSlots() {
     const auto metrics = CallServer(replica_.server, "/metrics", "");
-    if (metrics && metrics->find(R"(max_lora="1")") != std::string::npos)
-      Note("adapter slots",
-           "start vLLM with a --max-loras above algorithm.staleness, or versions wait for each "
-           "other");
+    for (int slots = 1; metrics && slots < kAdvisedAdapterSlots; ++slots)
+      if (metrics->find(fmt::format(R"(max_lora="{}")", slots)) != std::string::npos)
+        Note("adapter slots",
+             fmt::format("start vLLM with --max-loras {}, or replies of different versions may "
+                         "wait for each other",
+                         kAdvisedAdapterSlots));
   }
 
   const ModelServer& model_;

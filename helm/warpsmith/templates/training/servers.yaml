@@ -72,7 +72,7 @@ containers:
       {{- if not $servers.fullWeights }}
       - --enable-lora
       - --max-lora-rank={{ include "warpsmith.vllmLoraRank" $servers.maxLoraRank }}
-      - --max-loras=4  # Several versions of the adapter are sampled at once.
+      - --max-loras=8  # Several versions of the adapter are sampled at once.
       {{- end }}
     {{- else }}
     command: [python3, -m, sglang.launch_server]
