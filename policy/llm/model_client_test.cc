@@ -39,6 +39,8 @@ class HeldServer {
     for (int i = 0; i < count; ++i) ASSERT_TRUE(arrivals_.PopFor(std::chrono::minutes(1)));
   }
   void Release() { releases_.Push(1); }
+  // Refuses the next requests as vLLM does during `/pause?mode=wait`.
+  void PauseFor(int requests) { paused_for_ = requests; }
   [[nodiscard]] int polls() const { return polls_; }
 
  private:
@@ -47,8 +49,12 @@ class HeldServer {
     const bool is_poll = std::string_view(mg_get_request_info(connection)->local_uri) == "/metrics";
     std::array<char, 16> request{};
     mg_read(connection, request.data(), request.size());
-    const std::string body = is_poll ? server.Gauges() : server.Complete();
-    const int status = body.empty() ? 404 : 200;
+    std::string body = R"({"error":{"message":"Generation is paused. Please retry."}})";
+    int status = 503;
+    if (is_poll || server.paused_for_-- <= 0) {
+      body = is_poll ? server.Gauges() : server.Complete();
+      status = body.empty() ? 404 : 200;
+    }
     const std::string reply =
         fmt::format("HTTP/1.1 {} -\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{}", status,
                     body.size(), body);
@@ -72,7 +78,7 @@ class HeldServer {
 
   const std::optional<int> slots_;
   BoundedQueue<int> arrivals_{1000}, releases_{1000};
-  std::atomic<int> open_ = 0, polls_ = 0;
+  std::atomic<int> open_ = 0, polls_ = 0, paused_for_ = 0;
   mg_context* http_ = nullptr;
 };
 
@@ -127,6 +133,17 @@ TEST_F(ModelClientTest, AnEpisodeLeavesAFullReplicaAndStaysAtTheNewOne) {
   Ask({0, 1}, cached);
   second.AwaitRequests(1);
   EXPECT_EQ(Load().slots, 2U * kInitialSlots);
+}
+
+TEST_F(ModelClientTest, APausedReplicaKeepsItsRequestAndCausesNoBackoff) {
+  HeldServer paused;
+  HeldServer other;
+  model_.replicas = {paused.AsReplica(), other.AsReplica()};
+  model_.rules.backoff = model_.rules.longest_backoff = std::chrono::hours(1);
+  paused.PauseFor(5);
+  Ask({0, 1});
+  paused.AwaitRequests(1);
+  Reply(paused);
 }
 
 TEST_F(ModelClientTest, AHostedModelKeepsItsConcurrencyAndIsNotPolled) {
