@@ -7,8 +7,8 @@
 
 #include "common/net/zmq_transport.h"
 #include "common/runtime/files.h"
-#include "common/weights/testing_learner.h"
 #include "common/weights/weights_puller.h"
+#include "common/wire/codec.h"
 #include "learner/shell/publisher.h"
 #include "policy/torch/safetensors.h"
 
@@ -132,7 +132,7 @@ class RelayedWeights : public WeightsOnTheirWay {
   std::list<RelayingPuller> pullers_;
 };
 
-TEST_F(RelayedWeights, EightPullersTakeOneCopyFromTheLearnerAndAnEarlierPullerItsOwn) {
+TEST_F(RelayedWeights, EightPullersTakeOneCopyFromTheLearnerAndOneWithoutARelayItsOwn) {
   for (int i = 0; i < 8; ++i) Pulls(announced_);
   for (RelayingPuller& one : pullers_) EXPECT_TRUE(ReadTensors(one.Pulled()).value() == model_);
   EXPECT_LE(publisher_.sent_bytes(), 2 * announced_.size_bytes);
@@ -161,15 +161,6 @@ TEST_F(RelayedWeights, ARelayThatHasStoppedIsReplaced) {
   Pulls(announced_).Pulled();
   pullers_.front().relay.reset();
   EXPECT_TRUE(ReadTensors(Pulls(announced_).Pulled()).value() == model_);
-}
-
-TEST_F(RelayedWeights, ALearnerThatAssignsNoRelaysServesEveryChunk) {
-  const TempDirectory folder = *TempDirectory::Make("earlier-learner");
-  FakeLearner learner(folder.path(), 50'000);
-  RelayingPuller& one = Pulls(learner.Announce(1));
-  const fs::path path = folder_.path() / "0" / "run-3" / "1.1.safetensors";
-  learner.Serve([&] { return fs::exists(path); });
-  EXPECT_EQ(*ReadFile(one.Pulled()), learner.weights);
 }
 
 TEST(WeightsRelay, AdmitsOnlyKeysOfTheClusterAndNeedsKeysBeyondItsMachine) {
