@@ -79,12 +79,12 @@ class Judge:
             command = [self.program, "batch", "-", f"--suite={suite}", "--depth=screen"]
             command += [f"--device={self.device}"]
             command += [f"--coordinator={self.coordinator}"] if self.coordinator else []
-            environment, judged = {**os.environ, "WARPSMITH_JSON": "2"}, False
+            judged = False
             with (
                 lines.open("rb") as source,
                 messages.open("wb") as log,
                 subprocess.Popen(
-                    command, stdin=source, stdout=subprocess.PIPE, stderr=log, env=environment
+                    command, stdin=source, stdout=subprocess.PIPE, stderr=log
                 ) as batch,
             ):
                 for record in map(json.loads, batch.stdout or []):

@@ -10,7 +10,6 @@ column stays empty, and the reason is printed below the table.
 import argparse
 import json
 import math
-import os
 import pathlib
 import subprocess
 import sys
@@ -24,8 +23,7 @@ BASELINES = ["eager", "graph", "compile"]
 def judge(given, task, kernel):
     command = [*programs.command("warpsmith"), "eval", given.suite, task, kernel, "--depth", "confirm", "--json", "--device",
                given.device] + (["--baselines", given.baselines] if given.baselines else [])
-    done = subprocess.run([str(part) for part in command], stdout=subprocess.PIPE, text=True,
-                          env={**os.environ, "WARPSMITH_JSON": "2"})
+    done = subprocess.run([str(part) for part in command], stdout=subprocess.PIPE, text=True)
     if not done.stdout.strip():
         sys.exit(done.returncode)  # it has said why
     return json.loads(done.stdout)
