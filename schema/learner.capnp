@@ -41,7 +41,7 @@ struct RegisterLearner {
   fetchesTaskPacks @5 :Bool $Record.retired;
   validates @6 :Bool $Record.retired;
   transfersFiles @7 :Bool $Record.retired;
-  awaitsGroups @8 :Bool;  # It understands GroupsSettled.
+  awaitsGroups @8 :Bool $Record.retired;
   cluster @9 :Text;  # Its checkpoints belong to this cluster. It is empty if none is known.
 }
 
@@ -276,6 +276,7 @@ struct TrajectoriesTaken {
   run @0 :UInt64 $Record.type("RunId");
   watermark @1 :TrainingWatermark;
   signals @2 :List(GroupSignal);  # of the groups that were taken last
+  version @3 :PolicyVersion;  # of the learner's newest step
 }
 
 struct LearnerMessage {
@@ -302,8 +303,8 @@ struct WelcomeLearner {
   heartbeat @2 :Int64 $Record.type("Duration");
   redis @3 :Text;  # "unix:/path" or "tcp:host:port"
   protocol @4 :UInt32 = 1 $Record.retired;
-  countsTaken @5 :Bool;  # The coordinator understands TrajectoriesTaken.
-  settlesGroups @6 :Bool;  # The coordinator sends GroupsSettled.
+  countsTaken @5 :Bool $Record.retired;
+  settlesGroups @6 :Bool $Record.retired;
   cluster @7 :Text;  # This and the next are as in ClusterFacts.
   restoredBelow @8 :UInt64;
 }
@@ -321,18 +322,17 @@ struct CloseRun {
   endSeq @1 :UInt64;
 }
 
-struct GroupsSettled {
-  # The learner need not wait for any group below `below`: each has ended, or has had no worker for a
-  # while. The coordinator repeats this in reply to each heartbeat.
+struct GroupsSettled $Record.retired {
   run @0 :UInt64 $Record.type("RunId");
   below @1 :UInt64 $Record.type("GroupId");
-  endSeq @2 :UInt64;  # The accepted trajectories of these groups lie below this sequence number.
+  endSeq @2 :UInt64;
 }
 
 struct OpenGroup {
   group @0 :UInt64 $Record.type("GroupId");
   episodes @1 :UInt32;  # These are queued or running.
   oldestStep @2 :UInt64;  # None of them has or will have a token of an older learner step.
+  lacksWorker @3 :Bool;  # None of them has had a worker for a while, so the learner does not wait.
 }
 
 struct OpenGroups {
@@ -340,8 +340,7 @@ struct OpenGroups {
   # ends, and in reply to each heartbeat.
   run @0 :UInt64 $Record.type("RunId");
   open @1 :List(OpenGroup);  # ascending
-  nextGroup @2 :UInt64 $Record.type("GroupId");
-  # Each other group below this one has ended, or has had no worker for a while.
+  nextGroup @2 :UInt64 $Record.type("GroupId");  # Each other group below this one has ended.
   endSeq @3 :UInt64;  # The run's accepted trajectories lie below this sequence number.
   staleness @4 :UInt32;  # the limit that applies now
   epoch @5 :UInt64;  # of the coordinator
@@ -372,7 +371,7 @@ struct CoordinatorToLearner {
     taskPacksPage @9 :TaskPacksPage;
     weightsValidated @10 :WeightsValidated;
     relayedRequest @11 :RelayedRequest;
-    groupsSettled @12 :GroupsSettled;
+    groupsSettled @12 :GroupsSettled $Record.retired;
     clusterFacts @13 :ClusterFacts;
     retryStep @14 :RetryStep;
     openGroups @15 :OpenGroups;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/model/policy_kind.h"
+#include "common/model/staleness.h"
 #include "common/model/validation.h"
 
 namespace warpsmith {
@@ -27,11 +28,11 @@ Algorithm DefaultAlgorithm(const RunSpec& spec) {
   return {.advantage = "trloo_discounted",
           .turns = turns,
           .group = 8,
-          // An agent could otherwise stall until the learner discards its bad trajectory.
-          .staleness = has_agent ? 0 : 1,
+          .staleness = kMaxAdaptiveStaleness,
           .learning_rate = 1e-5,
           .epochs = 1,
-          .entropy = 0};
+          .entropy = 0,
+          .adapts_staleness = true};
 }
 
 int32_t DefaultMaxReplacedGroups(const RunSpec& spec) {

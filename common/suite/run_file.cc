@@ -81,6 +81,7 @@ void ReadAlgorithm(const YamlNode& node, bool learns, Algorithm* algorithm,
           static_cast<int>(ReadInteger(*number, fmt::format("algorithm: {}", name),
                                        value == &Algorithm::group ? 1 : low, high, problems)
                                .value_or(algorithm->*value));
+  if (fields.Find("staleness") != nullptr) algorithm->adapts_staleness = false;
   for (const auto& [name, value, low, high] : AlgorithmReals())
     if (const auto* number = fields.Find(name))
       algorithm->*value =

@@ -1,15 +1,15 @@
 warpsmith_library(coordinator_core
-  SRCS archive.cc audit.cc client_handler.cc cluster_state.cc confirmations.cc coordinator.cc cordons.cc device_model_pins.cc
+  SRCS admission.cc archive.cc audit.cc client_handler.cc cluster_state.cc confirmations.cc coordinator.cc cordons.cc device_model_pins.cc
        dispatch.cc drains.cc eligibility.cc ended_jobs.cc finalists.cc fleet_control.cc gpu_time.cc improvements.cc jobs.cc leaderboard.cc
        learner.cc learner_handler.cc leases.cc ledger.cc lifecycle.cc operator_handler.cc outbox.cc peer_checks.cc puct.cc
-       record.cc repeats.cc required_parts.cc result_handler.cc retention.cc runs.cc safeguards.cc shares.cc status_reporter.cc store_image.cc
+       record.cc repeats.cc required_parts.cc result_handler.cc retention.cc runs.cc safeguards.cc server_shares.cc shares.cc status_reporter.cc store_image.cc
        submission_room.cc submissions.cc task_index.cc task_pack_cache.cc task_rests.cc task_sampler.cc task_shelf.cc tenant_scope.cc
        training_notifier.cc training_samples.cc vacancies.cc validation_rounds.cc validation_samples.cc version_line.cc wait_reasons.cc
        worker_handler.cc workers.cc
   DEPS base model scores fmt::fmt)
 warpsmith_optimize_with_clang(warpsmith_coordinator_core)
 warpsmith_test(coordinator_core_test
-  SRCS archive_test.cc cluster_identity_test.cc coordinator_disk_test.cc coordinator_finalists_test.cc coordinator_fleet_test.cc coordinator_learning_test.cc
+  SRCS admission_test.cc archive_test.cc cluster_identity_test.cc coordinator_disk_test.cc coordinator_finalists_test.cc coordinator_fleet_test.cc coordinator_learning_test.cc
        coordinator_limits_test.cc coordinator_operator_test.cc core_parts_test.cc coordinator_restart_test.cc coordinator_retention_test.cc
        coordinator_test.cc coordinator_trust_test.cc coordinator_waits_test.cc cordons_test.cc
        device_model_pins_test.cc

@@ -56,7 +56,7 @@ struct ClusterState {
   std::set<RunId> ending;              // These runs have ended, but their end is not durable yet.
   RedisHealth redis;
   SafeguardHealth safeguards;
-  std::string learner_upload_error;  // It comes from the last heartbeat.
+  std::string learner_upload_error;                // It comes from the last heartbeat.
   std::map<std::string, ServerLoad> server_loads;  // the last report on each model
 
   TimePoint now;  // This is the time of the current step, or of the last one.

@@ -9,6 +9,7 @@
 #include "common/base/check.h"
 #include "common/model/baselines.h"
 #include "common/model/device_kind.h"
+#include "common/model/policy_kind.h"
 
 namespace warpsmith {
 namespace {
@@ -80,6 +81,7 @@ void Dispatcher::Rank() {
 Vacancies::Look Dispatcher::AssignOne(TimePoint now, Worker& worker, Credit credit) {
   // The same for all workers of a sort.
   const auto takes = [&](const Needs& needs) {
+    if (credit == Credit::kSampling && needs.policy != kTrainedLlm) return false;
     if (needs.policy.empty()) return eligibility_.KindFor(needs, worker).has_value();
     if (!worker.Can(needs.policy) || !eligibility_.KindFor(needs, worker)) return false;
     if (needs.kinds.size() == 1) return true;
@@ -90,7 +92,7 @@ Vacancies::Look Dispatcher::AssignOne(TimePoint now, Worker& worker, Credit cred
   const auto offer = [&](uint64_t number) {
     const JobQueue& queue = state_.jobs.QueueAt(number);
     const auto answer = queue.key.kinds.empty()
-                            ? AssignFromRun(now, worker, state_.runs.at(queue.key.run))
+                            ? AssignFromRun(now, worker, state_.runs.at(queue.key.run), credit)
                             : AssignEvaluation(now, worker, queue, credit);
     for_another |= answer == Shares::Answer::kNotHere;
     return answer;
@@ -100,7 +102,9 @@ Vacancies::Look Dispatcher::AssignOne(TimePoint now, Worker& worker, Credit cred
   return for_another ? Vacancies::Look::kPassed : Vacancies::Look::kWrongSort;
 }
 
-Shares::Answer Dispatcher::AssignFromRun(TimePoint now, Worker& worker, TrainingRun& run) {
+Shares::Answer Dispatcher::AssignFromRun(TimePoint now, Worker& worker, TrainingRun& run,
+                                         Credit credit) {
+  if (credit == Credit::kSampling && !run.room()) return Shares::Answer::kNotHere;
   const auto kind = eligibility_.KindFor(run);
   if (!kind || !eligibility_.FreshEnough(now, worker, run)) return Shares::Answer::kNotHere;
   Job* job = NextEpisode(now, worker, run, *kind);
@@ -117,7 +121,7 @@ Shares::Answer Dispatcher::AssignFromRun(TimePoint now, Worker& worker, Training
     AdmitGroup(now, run, *plan, worker.offer.devices[static_cast<size_t>(*device)]);
     job = NextEpisode(now, worker, run, *kind);
   }
-  Grant(now, *job, worker, run.Wish(*kind, job->model), Credit::kCommon);
+  Grant(now, *job, worker, run.Wish(*kind, job->model), credit);
   return Shares::Answer::kTaken;
 }
 

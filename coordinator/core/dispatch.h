@@ -38,7 +38,7 @@ class Dispatcher {
   // Uses the workers' remaining credits of this class.
   void Fill(TimePoint now, Credit credit);
   Vacancies::Look AssignOne(TimePoint now, Worker& worker, Credit credit);
-  Shares::Answer AssignFromRun(TimePoint now, Worker& worker, TrainingRun& run);
+  Shares::Answer AssignFromRun(TimePoint now, Worker& worker, TrainingRun& run, Credit credit);
   Shares::Answer AssignEvaluation(TimePoint now, Worker& worker, const JobQueue& queue,
                                   Credit credit);
   // Returns null if the worker may try none of the run's queued episodes.

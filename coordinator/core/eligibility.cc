@@ -61,6 +61,19 @@ bool Eligibility::HasUrgentRoom(const Worker& worker, const Job& job) const {
          HasRoom(worker, Credit::kUrgent);
 }
 
+bool Eligibility::HasSamplingRoom(const Worker& worker, const TrainingRun& run) const {
+  return run.room() && HasRoom(worker, Credit::kSampling);
+}
+
+Credit Eligibility::CreditToAdopt(const Worker& worker, const Job& job) const {
+  if (HasUrgentRoom(worker, job)) return Credit::kUrgent;
+  // A restarted coordinator does not know the servers' room yet.
+  const bool samples = job.episode() != nullptr &&
+                       !state_.runs.at(job.episode()->id.run).trained_model().empty() &&
+                       HasRoom(worker, Credit::kSampling);
+  return samples ? Credit::kSampling : Credit::kCommon;
+}
+
 // Its own, or else the best one of the fleet that its tasks have train cases for.
 std::optional<DeviceKind> Eligibility::KindFor(const TrainingRun& run) const {
   return run.device()

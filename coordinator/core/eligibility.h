@@ -17,6 +17,9 @@ class Eligibility {
   bool HasRoom(const Worker& worker, Credit credit) const;
   // Returns whether the worker has an urgent credit left and the job may use it.
   bool HasUrgentRoom(const Worker& worker, const Job& job) const;
+  [[nodiscard]] bool HasSamplingRoom(const Worker& worker, const TrainingRun& run) const;
+  // Returns the class of credit for a job that the worker already holds.
+  [[nodiscard]] Credit CreditToAdopt(const Worker& worker, const Job& job) const;
   std::optional<DeviceKind> KindFor(const TrainingRun& run) const;
   static std::optional<DeviceKind> KindFor(const Needs& needs, const Worker& worker);
   // Returns whether the worker has weights that are new enough for the run, or may wait for them.

@@ -64,7 +64,6 @@ RegisterLearner LearnerSession::TakeOver(const std::string& peer, TimePoint now)
 void LearnerSession::Readmit(TimePoint now, const RegisterLearner& registration) {
   registered_ = true;
   Heard(now);
-  awaits_groups_ = registration.awaits_groups;
   directory_ = registration.directory;
   // It may have missed what it was told; what it said stays true.
   for (auto& [run, talk] : talks_) {

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -62,7 +63,6 @@ class LearnerSession {
   const std::string& peer() const { return peer_; }
   uint64_t incarnation() const { return incarnation_; }
   uint64_t last_incarnation() const { return last_incarnation_; }  // ever given
-  bool awaits_groups() const { return awaits_groups_; }
   // Where it keeps checkpoints; empty: not said.
   const std::string& directory() const { return directory_; }
 
@@ -78,7 +78,7 @@ class LearnerSession {
     // It was trained, and the process registered without a checkpoint of it: it is not to begin at
     // the start unless somebody says so.
     bool lost = false;
-    GroupId settled;  // The process was told not to wait for any group below this one.
+    std::set<GroupId> without_worker;  // The process was told not to wait for these groups.
   };
   RunTalk& Talk(RunId run) { return talks_[run]; }
   // It has said something that only who trains the run can say.
@@ -96,7 +96,6 @@ class LearnerSession {
   bool registered_ = false;
   bool gone_ = false;                         // and not heard since
   std::map<std::string, TimePoint> waiting_;  // others: when each first asked
-  bool awaits_groups_ = false;
   std::string directory_;
   TimePoint heard_{};
   std::map<RunId, RunTalk> talks_;

@@ -99,6 +99,8 @@ void LearnerHandler::On(TimePoint now, LearnerSaid& event) {
     } else if constexpr (std::is_same_v<Message, TrajectoriesTaken>) {
       const auto live = state_.live.find(message.run);
       if (live == state_.live.end() || outbox_.StoreStands()) return;
+      // If the step's announcement was lost, groups in these places would start with old weights.
+      if (message.version > live->second->line.newest()) return;
       live->second->ledger.Take(message.watermark);
       live->second->RecordSignals(message.signals);
       state_.jobs.Touch(message.run);
@@ -169,7 +171,7 @@ void LearnerHandler::OnRegisterLearner(TimePoint now, const std::string& peer,
   outbox_.Durably(SendLearner{
       peer,
       WelcomeLearner{state_.epoch, state_.learner.IncarnationOf(peer), state_.settings.heartbeat,
-                     state_.settings.redis, true, true, state_.cluster, state_.lost.learner}});
+                     state_.settings.redis, state_.cluster, state_.lost.learner}});
   for (const LearnerRunState& state : message.runs) {
     const TrainingRun* run = state_.FindRun(state.run);
     if (run == nullptr || !run->live()) outbox_.Durably(SendLearner{peer, ForgetRun{state.run}});
@@ -228,7 +230,7 @@ void LearnerHandler::ResumeRun(TrainingRun& run, const LearnerRunState& state) {
 }
 
 void LearnerHandler::ForkLine(TrainingRun& run, const PolicyVersion& from) {
-  run.line.Fork(from, state_.learner.incarnation());
+  run.Fork(from, state_.learner.incarnation());
   state_.jobs.Touch(run.id());
   outbox_.Put(LineForked{run.id(), from, state_.learner.incarnation()});
   if (!run.validation.AbandonIfWeightsLost(run.line)) return;
@@ -247,7 +249,7 @@ void LearnerHandler::OnLearner(TimePoint now, Heartbeat& message) {
   outbox_.Emit(SendLearner{state_.learner.peer(), HeartbeatReply{state_.epoch}});
   // The repetitions must not pile up while the store cannot write.
   if (outbox_.StoreStands()) return;
-  for (const auto& [id, run] : state_.live) notifier_.RepeatSettledGroups(now, *run);
+  for (const auto& [id, run] : state_.live) notifier_.RepeatOpenGroups(now, *run);
 }
 
 void LearnerHandler::OnLearner(TimePoint now, WeightsAnnouncement& message) {
@@ -271,7 +273,7 @@ void LearnerHandler::OnLearner(TimePoint now, WeightsAnnouncement& message) {
   const bool newer = !talk.weights || message.version > talk.weights->version;
   talk.weights = message;
   if (newer) talk.waits.clear();
-  if (run->StartAtGroup(message.next_group)) outbox_.Put(run->Change());
+  if (run->StartAtGroup(message.next_group, message.consumed_groups)) outbox_.Put(run->Change());
   run->line.Advance(message.version);
   state_.jobs.Touch(message.run);
   for (auto& [id, worker] : state_.workers.all()) {

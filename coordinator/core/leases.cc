@@ -25,7 +25,7 @@ void LeaseTable::Grant(JobId job, Fence fence, const WorkerId& worker, int32_t d
   CHECK(fresh, "a job has at most one lease");
   Held& held = by_worker_[worker];
   held.jobs.insert(job);
-  held.urgent += credit == Credit::kUrgent;
+  ++held.by_credit[static_cast<size_t>(credit)];
   ++held.load[device_index];
 }
 
@@ -87,7 +87,7 @@ void LeaseTable::Release(JobId job) {
   if (lease.confirmed()) {
     const auto held = by_worker_.find(lease.worker);
     held->second.jobs.erase(job);
-    held->second.urgent -= lease.credit == Credit::kUrgent;
+    --held->second.by_credit[static_cast<size_t>(lease.credit)];
     const auto load = held->second.load.find(lease.device_index);
     if (--load->second == 0) held->second.load.erase(load);
     if (held->second.jobs.empty()) by_worker_.erase(held);
@@ -121,9 +121,7 @@ size_t LeaseTable::Count(const WorkerId& worker) const {
 
 size_t LeaseTable::Count(const WorkerId& worker, Credit credit) const {
   const auto found = by_worker_.find(worker);
-  if (found == by_worker_.end()) return 0;
-  const Held& held = found->second;
-  return credit == Credit::kUrgent ? held.urgent : held.jobs.size() - held.urgent;
+  return found == by_worker_.end() ? 0 : found->second.by_credit[static_cast<size_t>(credit)];
 }
 
 const std::map<int32_t, size_t>& LeaseTable::Load(const WorkerId& worker) const {

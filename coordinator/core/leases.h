@@ -4,6 +4,7 @@
 // the job.
 #pragma once
 
+#include <array>
 #include <map>
 #include <optional>
 #include <set>
@@ -71,7 +72,7 @@ class LeaseTable {
  private:
   struct Held {
     std::set<JobId> jobs;
-    size_t urgent = 0;               // of them
+    std::array<size_t, std::size(kCredits)> by_credit = {};
     std::map<int32_t, size_t> load;  // by device index
   };
 

@@ -82,7 +82,8 @@ void Ledger::Forget() {
   errors_ = errors;
 }
 
-int64_t Ledger::Usable(const VersionLine& line, int staleness, const LiveGroups& live) const {
+Ledger::UsableEpisodes Ledger::Usable(const VersionLine& line, int staleness,
+                                      const LiveGroups& live) const {
   std::map<GroupId, int64_t> usable;
   for (uint64_t seq : unconsumed_) {
     if (taken_.contains(seq)) continue;
@@ -90,9 +91,13 @@ int64_t Ledger::Usable(const VersionLine& line, int staleness, const LiveGroups&
     const auto lag = line.Lag(entry.oldest);
     if (entry.rewarded && lag && *lag <= static_cast<uint64_t>(staleness)) ++usable[entry.group];
   }
-  int64_t sum = 0;
-  for (const auto& [group, count] : usable)
-    if (count > 1 || live.contains(group)) sum += count;
+  UsableEpisodes sum;
+  for (const auto& [group, count] : usable) {
+    const bool ended = !live.contains(group);
+    if (ended && count < 2) continue;
+    sum.all += count;
+    if (ended) sum.of_ended_groups += count;
+  }
   return sum;
 }
 

@@ -52,7 +52,11 @@ class Ledger {
   // Not consumed or taken, with a reward, within `staleness` steps of the line's newest version,
   // and not the only one of a group that is no longer `live` (an episode without a peer has no
   // advantage).
-  int64_t Usable(const VersionLine& line, int staleness, const LiveGroups& live) const;
+  struct UsableEpisodes {
+    int64_t all = 0;
+    int64_t of_ended_groups = 0;
+  };
+  UsableEpisodes Usable(const VersionLine& line, int staleness, const LiveGroups& live) const;
 
   // Consumed, and nobody has said how.
   int64_t fateless() const { return consumed() - counts_[0] - counts_[1] - counts_[2]; }

@@ -37,10 +37,10 @@ TEST_F(LedgerTest, TakenPlacesMakeRoomButStayUnconsumedUntilTheLearnerIsReplaced
   line.Advance({1, 0});
   ledger.Take({2, {4, 99}});
   ledger.Take({1, {}});  // A late message changes nothing.
-  EXPECT_EQ(ledger.Usable(line, 0, {}), 3);
+  EXPECT_EQ(ledger.Usable(line, 0, {}).all, 3);
   EXPECT_EQ(ledger.consumed(), 0);
   ledger.Resume(RunId(1), {}, {1, 0});
-  EXPECT_EQ(ledger.Usable(line, 0, {}), 6);
+  EXPECT_EQ(ledger.Usable(line, 0, {}).all, 6);
 }
 
 TEST_F(LedgerTest, ASecondConsumptionIsAnErrorAndTheFirstFateStays) {
@@ -101,20 +101,20 @@ TEST_F(LedgerTest, TooOldOffTheLineAndUnrewardedTrajectoriesAreNotUsable) {
   mixed.Append({}, Sampled({1, 1}));
   mixed.Append({}, Sampled({1, 3}, false));
   mixed.Append({}, Sampled({0, 5}));
-  EXPECT_EQ(mixed.Usable(line, 2, {{GroupId(0), 1}}), 2);
-  EXPECT_EQ(mixed.Usable(line, 1, {{GroupId(0), 1}}), 1);
+  EXPECT_EQ(mixed.Usable(line, 2, {{GroupId(0), 1}}).all, 2);
+  EXPECT_EQ(mixed.Usable(line, 1, {{GroupId(0), 1}}).all, 1);
   mixed.Consume(Checkpoint({1, 4}, {{0, Fate::kTrained}}));
-  EXPECT_EQ(mixed.Usable(line, 2, {{GroupId(0), 1}}), 1);
+  EXPECT_EQ(mixed.Usable(line, 2, {{GroupId(0), 1}}).all, 1);
 }
 
 TEST_F(LedgerTest, AnEpisodeLeftWithoutPeersIsNotUsableForNoLearnerCanWaitForIt) {
   VersionLine line;
   Ledger single;
   single.Append({}, Sampled({}));
-  EXPECT_EQ(single.Usable(line, 1, {{GroupId(0), 1}}), 1) << "its peers still run";
-  EXPECT_EQ(single.Usable(line, 1, {}), 0);
+  EXPECT_EQ(single.Usable(line, 1, {{GroupId(0), 1}}).all, 1) << "its peers still run";
+  EXPECT_EQ(single.Usable(line, 1, {}).all, 0);
   single.Append({}, Sampled({}));
-  EXPECT_EQ(single.Usable(line, 1, {}), 2);
+  EXPECT_EQ(single.Usable(line, 1, {}).all, 2);
 }
 
 TEST_F(LedgerTest, IsTheSameAfterARestart) {

@@ -5,6 +5,7 @@
 
 #include "common/base/check.h"
 #include "common/model/outcome.h"
+#include "coordinator/core/server_shares.h"
 #include "coordinator/core/waits.h"
 
 namespace warpsmith {
@@ -118,6 +119,7 @@ void Lifecycle::FinishJob(TimePoint now, Job& job) {
   outbox_.Durably(JobEndStored{job.id});
   if (const EpisodePlan* episode = job.episode()) {
     TrainingRun& run = state_.runs.at(episode->id.run);
+    run.SetEvaluating(job.id, false);
     if (IsValidationGroup(episode->id.group)) {
       const auto verdict = run.validation.EndEpisode(job.masked);
       outbox_.Put(run.validation.Change());
@@ -125,7 +127,7 @@ void Lifecycle::FinishJob(TimePoint now, Job& job) {
       if (verdict && state_.learner.alive(now))
         outbox_.Durably(SendLearner{state_.learner.peer(), *verdict});
     }
-    notifier_.SettleGroups(now, run);
+    notifier_.EpisodeEnded(now, run, episode->id.group);
     SettleRun(now, run);
   }
   FinalistEnded(now, job);
@@ -156,6 +158,7 @@ void Lifecycle::CancelEpisodes(TrainingRun& run, const std::string& why, bool (*
     if (chosen != nullptr && !chosen(job.episode()->id.group)) continue;
     CancelLease(job);
     run.GiveUp(job.episode()->id.group, 0);
+    run.SetEvaluating(id, false);
     job.problem = why;
     state_.jobs.Cancel(job);
     outbox_.Put(job.Change());
@@ -238,6 +241,7 @@ void Lifecycle::GiveUpOverdueJobs(TimePoint now) {
 void Lifecycle::ReviewRuns(TimePoint now) {
   // One look at all of them, so that thousands that wait cost nothing in between.
   look_at_runs_ = now + state_.settings.repeat / kLooksARepetition;
+  ShareServers(state_);
   for (auto next = state_.live.begin(); next != state_.live.end();) {
     TrainingRun& run = *(next++)->second;  // it may end now
     if (const auto* before = IncompleteStageBefore(run, state_.runs); before && !before->live()) {

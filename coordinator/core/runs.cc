@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cmath>
-#include <limits>
 
 #include "common/base/check.h"
 #include "common/model/device_kind.h"
@@ -19,6 +18,10 @@ constexpr size_t kMaxHeldTasks = 4096;
 constexpr std::string_view kEarlierStage = "an earlier stage";
 
 }  // namespace
+
+std::string TrainedModelOf(const RunSpec& spec) {
+  return TrainsLanguageModel(spec) ? WordOf(PolicyOf(spec), "model") : "";
+}
 
 TrainingRun::TrainingRun(RunAdded added)
     : validation(added.run, added.spec.validation, {}, {}, added.spec.algorithm.episode_reward),
@@ -125,46 +128,67 @@ bool TrainingRun::CountMissingGradient(const StepReport& report, bool consumes_a
   return true;
 }
 
-GroupId TrainingRun::FirstOpenGroup(GroupId first) const {
-  const auto live = live_groups_.lower_bound(first);
-  return live == live_groups_.end() ? next_group() : live->first;
+std::vector<OpenGroup> TrainingRun::OpenTrainingGroups() const {
+  std::vector<OpenGroup> open;
+  for (const auto& [group, episodes] : live_groups_) {
+    const auto oldest = oldest_steps_.find(group);
+    open.push_back({group, episodes, oldest == oldest_steps_.end() ? 0 : oldest->second});
+  }
+  return open;
 }
 
-int64_t TrainingRun::Capacity() const {
-  if (!learns()) return std::numeric_limits<int64_t>::max();
-  const Algorithm& algorithm = spec().algorithm;
-  return (int64_t{algorithm.staleness} + 1) * algorithm.batch_episodes -
-         (running_episodes_ + ledger.Usable(line, algorithm.staleness, live_groups_));
+void TrainingRun::Fork(const PolicyVersion& from, uint64_t incarnation) {
+  line.Fork(from, incarnation);
+  for (auto& [group, step] : oldest_steps_) step = std::min(step, from.step);
+}
+
+void TrainingRun::SetEvaluating(JobId episode, bool evaluating) {
+  if (evaluating)
+    evaluating_.insert(episode);
+  else
+    evaluating_.erase(episode);
+}
+
+EpisodeCounts TrainingRun::Counts() const {
+  const auto usable = ledger.Usable(line, spec().algorithm.staleness, live_groups_);
+  return {running_episodes_, evaluating(), awaiting_reply(), usable.all, usable.of_ended_groups};
+}
+
+AdmissionLimit TrainingRun::LimitWith(const EpisodeCounts& counts) const {
+  if (!learns()) return AdmissionLimit::kNone;
+  // Full servers come first, because no other limit costs anything then.
+  const AdmissionLimit cluster = LimitOfCluster(room_, counts, spec().algorithm.group);
+  if (cluster != AdmissionLimit::kNone) return cluster;
+  return LimitOfTraining(spec().algorithm, staleness(), counts);
 }
 
 uint32_t TrainingRun::SlackSteps(GroupId group) const {
-  if (!TrainsLanguageModel(spec()) || IsValidationGroup(group)) return 0;
-  const Algorithm& algorithm = spec().algorithm;
-  return static_cast<uint32_t>(
-      std::clamp<int64_t>(Capacity() / algorithm.batch_episodes, 0, algorithm.staleness));
+  const auto oldest = oldest_steps_.find(group);
+  const bool may_lag = oldest != oldest_steps_.end() && oldest->second < line.required().step;
+  return may_lag && TrainsLanguageModel(spec()) ? 1 : 0;
 }
 
 std::optional<GroupPlan> TrainingRun::NextGroup(DeviceKind kind) const {
   const std::span<const uint32_t> held_out = tasks_.ValidationTasks(kind);
-  if (const auto position = validation.NextTask(held_out.size()))
+  if (const auto position = validation.NextTask(held_out.size())) {
+    const int32_t samples = spec().validation->samples;
+    if (LimitOfCluster(room_, Counts(), samples) != AdmissionLimit::kNone) return std::nullopt;
     return GroupPlan{ValidationGroup(validation.running()->number, *position),
-                     tasks_.IdOf(held_out[*position]),
-                     static_cast<uint32_t>(spec().validation->samples), spec().algorithm.turns};
+                     tasks_.IdOf(held_out[*position]), static_cast<uint32_t>(samples),
+                     spec().algorithm.turns};
+  }
   if (state() != RunState::kRunning || spent() || trains_on_conversations()) return std::nullopt;
   const std::span<const uint32_t> tasks = tasks_.TrainTasks(kind);
-  if (tasks.empty()) return std::nullopt;
+  const EpisodeCounts counts = Counts();
+  if (tasks.empty() || LimitWith(counts) != AdmissionLimit::kNone) return std::nullopt;
 
   GroupPlan plan;
   plan.turns = spec().algorithm.turns;
   int64_t episodes = spec().algorithm.group;
-  const int64_t capacity = Capacity();
-  if (capacity < episodes) {
-    // A whole group does not fit. It will once something is consumed, unless nothing runs: then the
-    // learner may be waiting for just these episodes, and a smaller group keeps both going. Of two,
-    // because an episode without a peer has no advantage and is not waited for.
-    if (capacity <= 0 || running_episodes_ > 0) return std::nullopt;
-    episodes = std::min(episodes, std::max<int64_t>(capacity, 2));
-  }
+  // A smaller group has at least two episodes, because one without a peer has no advantage.
+  if (learns())
+    episodes = std::min(episodes,
+                        std::max<int64_t>(SpareEpisodes(spec().algorithm, staleness(), counts), 2));
   const int64_t left = spec().budget_evaluations - changed_.admitted_evaluations;
   if (left < plan.turns) {
     plan.turns = static_cast<int>(left);  // the budget's last evaluations are one short episode
@@ -172,8 +196,11 @@ std::optional<GroupPlan> TrainingRun::NextGroup(DeviceKind kind) const {
   }
   plan.episodes = static_cast<uint32_t>(std::min(episodes, left / plan.turns));
 
-  plan.group = GroupId(sampler_.SkipResting(changed_.next_group, tasks));
-  plan.task = tasks_.IdOf(sampler_.Draw(plan.group.value(), tasks));
+  uint64_t number = sampler_.SkipResting(changed_.next_group, tasks);
+  while (std::ranges::binary_search(consumed_groups_, number))
+    number = sampler_.SkipResting(number + 1, tasks);
+  plan.group = GroupId(number);
+  plan.task = tasks_.IdOf(sampler_.Draw(number, tasks));
   if (AwaitsArchive(plan)) return std::nullopt;
   return plan;
 }
@@ -181,16 +208,27 @@ std::optional<GroupPlan> TrainingRun::NextGroup(DeviceKind kind) const {
 void TrainingRun::Admit(const GroupPlan& plan, DeviceKind kind) {
   changed_.device = ToString(kind);
   kinds_ = {kind};
-  if (IsValidationGroup(plan.group))
+  if (IsValidationGroup(plan.group)) {
+    validating_episodes_ += plan.episodes;
     return validation.AdmitTask(tasks_.ValidationTasks(kind).size());
+  }
   CHECK(plan.group >= next_group(), "groups are admitted in order");
   changed_.next_group = plan.group.value() + 1;
   changed_.admitted_evaluations += plan.evaluations();
   CHECK(changed_.admitted_evaluations <= spec().budget_evaluations, "a budget is never overdrawn");
   EpisodesStarted(plan.group, plan.task, plan.episodes);
+  if (!learns()) return;
+  // With a batch to spare, the group may start while the servers still load the newest weights.
+  const Algorithm& algorithm = spec().algorithm;
+  const uint64_t step = line.required().step;
+  const bool may_lag = step > 0 && TrainsLanguageModel(spec()) &&
+                       SpareEpisodes(algorithm, staleness(), Counts()) >= algorithm.batch_episodes;
+  oldest_steps_[plan.group] = may_lag ? step - 1 : step;
 }
 
-bool TrainingRun::StartAtGroup(uint64_t group) {
+bool TrainingRun::StartAtGroup(uint64_t group, const std::vector<uint64_t>& consumed) {
+  consumed_groups_ = consumed;
+  std::ranges::sort(consumed_groups_);
   // The run's own groups must stay below the numbers of validation groups.
   const bool fits = group < kFirstValidationGroup / 2;
   if (!fits || changed_.admitted_evaluations > 0 || group == changed_.next_group) return false;
@@ -199,7 +237,10 @@ bool TrainingRun::StartAtGroup(uint64_t group) {
 }
 
 void TrainingRun::Resume(const EpisodePlan& episode) {
-  if (!IsValidationGroup(episode.id.group)) EpisodesStarted(episode.id.group, episode.task, 1);
+  if (IsValidationGroup(episode.id.group))
+    ++validating_episodes_;
+  else
+    EpisodesStarted(episode.id.group, episode.task, 1);
 }
 
 void TrainingRun::EpisodesStarted(GroupId group, const TaskId& task, uint32_t count) {
@@ -211,11 +252,16 @@ void TrainingRun::EpisodesStarted(GroupId group, const TaskId& task, uint32_t co
 }
 
 void TrainingRun::EpisodeEnded(GroupId group) {
+  if (IsValidationGroup(group)) {
+    --validating_episodes_;
+    return;
+  }
   const auto live = live_groups_.find(group);
   CHECK(live != live_groups_.end() && running_episodes_ > 0, "an episode ends once");
   --running_episodes_;
   if (--live->second > 0) return;
   live_groups_.erase(live);
+  oldest_steps_.erase(group);
   const auto task = task_of_group_.extract(group);
   if (!task) return;
   const auto groups = groups_of_task_.find(task.mapped());
@@ -248,16 +294,16 @@ void TrainingRun::Hold(const TaskPtr& task) {
 }
 
 std::optional<uint64_t> TrainingRun::Accept(GroupId group, const EpisodeSummary& episode) {
-  if (IsValidationGroup(group)) return std::nullopt;
   EpisodeEnded(group);
+  if (IsValidationGroup(group)) return std::nullopt;
   ++counters_.trajectories;
   if (!learns()) return std::nullopt;
   return ledger.Append(group, episode);
 }
 
 void TrainingRun::GiveUp(GroupId group, int64_t masked_evaluations) {
-  if (IsValidationGroup(group)) return;
   EpisodeEnded(group);
+  if (IsValidationGroup(group)) return;
   counters_.masked_evaluations += masked_evaluations;
 }
 
@@ -278,6 +324,7 @@ void TrainingRun::SetState(RunState state, int64_t ended_at_ms, const std::strin
   training_ = Summarize(ledger, line);
   ledger.Forget();
   held_.clear();
+  consumed_groups_ = std::vector<uint64_t>();
   tasks_ = {};
   sampler_ = {};
   added_.packs = {};

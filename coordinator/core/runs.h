@@ -1,15 +1,10 @@
-// One run: how much of its budget is admitted, which group comes next, and how far it may run ahead
-// of its learner.
-//
-// Admission capacity, in episodes (docs/training.md):
-//   (staleness + 1) * batch - (running + accepted, not yet consumed and still usable)
-// The learner trains groups in the order of their admission (TrainingNotifier::SettleGroups), so no
-// episode is begun that would be too old when its batch is cut.
+// One run: how much of its budget is admitted, and which group comes next. admission.h has the
+// rules that limit how far it runs ahead of its learner.
 //
 // With an archive (archive.h) a task has one round at a time, and later groups wait behind it.
 //
 // Validation groups go first, because the learner waits for them. They count toward neither the
-// budget nor the capacity, and their trajectories never enter the run's stream.
+// budget nor the staleness limit, and their trajectories never enter the run's stream.
 #pragma once
 
 #include <cstdint>
@@ -17,10 +12,12 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "common/base/clock.h"
 #include "common/model/validation.h"
+#include "coordinator/core/admission.h"
 #include "coordinator/core/ledger.h"
 #include "coordinator/core/record.h"
 #include "coordinator/core/shares.h"
@@ -50,6 +47,9 @@ struct Finals {
   TaskId after;          // The tasks up to this one are done.
   bool through = false;
 };
+
+// Returns the name of the language model that the run trains, or "".
+[[nodiscard]] std::string TrainedModelOf(const RunSpec& spec);
 
 // Pure; not shared among threads.
 class TrainingRun {
@@ -119,20 +119,26 @@ class TrainingRun {
   // Counts the step if it had no gradient, and returns whether it did so. `consumes_anew` is true
   // if the report gave an episode its fate, so that it cannot be a retransmission.
   bool CountMissingGradient(const StepReport& report, bool consumes_anew);
-  // May be negative. Without bound for runs that do not learn.
-  int64_t Capacity() const;
+  // Returns the name of the language model that the run trains, or "".
+  [[nodiscard]] const std::string& trained_model() const { return trained_model_; }
+  // Returns nothing until a worker has reported the servers of that model.
+  [[nodiscard]] const std::optional<ClusterRoom>& room() const { return room_; }
+  // Returns whether that changed the room.
+  [[nodiscard]] bool SetRoom(const ClusterRoom& room) { return std::exchange(room_, room) != room; }
+  [[nodiscard]] int32_t staleness() const { return StalenessLimit(spec(), room_, evaluating()); }
+  // Returns the rule that holds the next training group back.
+  [[nodiscard]] AdmissionLimit limit() const { return LimitWith(Counts()); }
   // Returns by how many steps a model server may lag behind the newest weights for an episode of
-  // this group. Each batch of spare capacity means that the learner trains it one step before its
-  // staleness bound.
+  // this group.
   uint32_t SlackSteps(GroupId group) const;
   // Returns the group that would be admitted now on this kind of device. Returns nothing if the
-  // budget or the capacity is used up, if no task has train cases there, or if the group must wait
-  // for the archive of its task.
+  // budget is used up or a limit is reached, if no task has train cases there, or if the group must
+  // wait for the archive of its task.
   std::optional<GroupPlan> NextGroup(DeviceKind kind) const;
   void Admit(const GroupPlan& plan, DeviceKind kind);
   // Skips the groups that earlier runs have trained on, unless the run has admitted one. Returns
   // whether that changed the run.
-  [[nodiscard]] bool StartAtGroup(uint64_t group);
+  [[nodiscard]] bool StartAtGroup(uint64_t group, const std::vector<uint64_t>& consumed = {});
 
   // A live episode of the store, after a restart.
   void Resume(const EpisodePlan& episode);
@@ -146,10 +152,19 @@ class TrainingRun {
   // It ended otherwise: given up or cancelled.
   void GiveUp(GroupId group, int64_t masked_evaluations);
   size_t live_groups() const { return live_groups_.size(); }
-  // Returns the first training group from `first` on that has not ended, or else next_group().
-  [[nodiscard]] GroupId FirstOpenGroup(GroupId first) const;
+  [[nodiscard]] bool IsLive(GroupId group) const { return live_groups_.contains(group); }
+  // Returns the live training groups, ascending.
+  [[nodiscard]] std::vector<OpenGroup> OpenTrainingGroups() const;
+  // Forks the line. The weights may go back, so the open groups' oldest steps do too.
+  void Fork(const PolicyVersion& from, uint64_t incarnation);
   [[nodiscard]] GroupId next_group() const { return GroupId(changed_.next_group); }
   int64_t running_episodes() const { return running_episodes_; }
+  // Records whether a live episode waits for a verdict or a tool. It is false once it has ended.
+  void SetEvaluating(JobId episode, bool evaluating);
+  [[nodiscard]] int64_t evaluating() const { return std::ssize(evaluating_); }
+  [[nodiscard]] int64_t awaiting_reply() const {
+    return running_episodes_ + validating_episodes_ - evaluating();
+  }
 
   // What was noted before stays where there is no new problem.
   void SetState(RunState state, int64_t ended_at_ms = 0, const std::string& problem = "");
@@ -166,6 +181,8 @@ class TrainingRun {
 
  private:
   std::vector<DeviceKind> KindsWithTasks() const;
+  [[nodiscard]] EpisodeCounts Counts() const;
+  [[nodiscard]] AdmissionLimit LimitWith(const EpisodeCounts& counts) const;
   void EpisodesStarted(GroupId group, const TaskId& task, uint32_t count);
   void EpisodeEnded(GroupId group);
   // Returns whether a live group of an earlier round may still add to the group's archive.
@@ -180,7 +197,15 @@ class TrainingRun {
   RunCounters counters_;
   TrainingSummary training_;  // once it has ended
   int64_t running_episodes_ = 0;
+  int64_t validating_episodes_ = 0;
+  std::set<JobId> evaluating_;
   LiveGroups live_groups_;
+  // No episode of such a live group may sample older weights. A restart forgets these steps, and
+  // the learner then overtakes no such group once the limit could matter.
+  std::map<GroupId, uint64_t> oldest_steps_;
+  std::string trained_model_ = TrainedModelOf(added_.spec);
+  std::optional<ClusterRoom> room_;
+  std::vector<uint64_t> consumed_groups_;  // An earlier run has consumed these, ascending.
   // These hold the tasks of the live groups, if the run has an archive.
   std::map<TaskId, std::set<GroupId>> groups_of_task_;
   std::map<GroupId, TaskId> task_of_group_;

@@ -94,15 +94,30 @@ TEST(Run, TasksWithoutTrainCasesForTheDeviceAreNotDrawn) {
 }
 
 TEST(Run, OnlyEpisodesOfTheNextBatchMayStartWithALanguageModelsPreviousWeights) {
-  RunSpec spec = GrammarSpec();  // It has groups of 4, batches of 8 and a staleness of 1.
-  EXPECT_EQ(RunOf(spec).SlackSteps(GroupId(0)), 0U);
-  spec.policy = "trained_llm";
-  TrainingRun run = RunOf(spec);
-  EXPECT_EQ(run.SlackSteps(ValidationGroup(1, 0)), 0U);
-  for (const uint32_t slack : {1U, 1U, 0U, 0U}) {
+  for (const bool is_language_model : {false, true}) {
+    RunSpec spec = GrammarSpec();  // It has groups of 4, batches of 8 and a staleness of 1.
+    if (is_language_model) spec.policy = "trained_llm";
+    TrainingRun run = RunOf(spec);
+    run.Fork({}, 1);
+    run.line.Advance({1, 3});
+    EXPECT_EQ(run.SlackSteps(ValidationGroup(1, 0)), 0U);
+    for (const uint32_t spare_batch : {1U, 1U, 0U, 0U}) {
+      const GroupPlan plan = run.NextGroup(DeviceKind::kHost).value();
+      run.Admit(plan, DeviceKind::kHost);
+      const uint32_t slack = is_language_model ? spare_batch : 0;
+      EXPECT_EQ(run.SlackSteps(plan.group), slack);
+      EXPECT_EQ(run.OpenTrainingGroups().back().oldest_step, 3 - slack);
+    }
+  }
+}
+
+TEST(Run, AContinuedRunStartsTheOpenGroupsOfTheEarlierOneAndSkipsItsConsumedOnes) {
+  TrainingRun run = RunOf(GrammarSpec());
+  ASSERT_TRUE(run.StartAtGroup(5, {6, 7, 9}));
+  for (const uint64_t group : {5, 8, 10, 11}) {
     const GroupPlan plan = run.NextGroup(DeviceKind::kHost).value();
+    EXPECT_EQ(plan.group, GroupId(group));
     run.Admit(plan, DeviceKind::kHost);
-    EXPECT_EQ(run.SlackSteps(plan.group), slack);
   }
 }
 
@@ -115,16 +130,16 @@ TEST(Run, ALearningRunStaysWithinItsStalenessAndGoesOnWhenTrajectoriesAreConsume
     plans.push_back(*plan);
   }
   EXPECT_EQ(plans.size(), 4u);
-  EXPECT_EQ(run.Capacity(), 0);
+  EXPECT_EQ(run.limit(), AdmissionLimit::kStaleness);
   CheckpointDurable checkpoint;
   checkpoint.version = {1, 1};
   for (int i = 0; i < 4; ++i) {
     const auto seq = run.Accept(plans[0].group, Episode());
     checkpoint.consumed.push_back({*seq, Fate::kTrained});
   }
-  EXPECT_EQ(run.Capacity(), 0) << "accepted, but not consumed";
+  EXPECT_EQ(run.limit(), AdmissionLimit::kStaleness) << "accepted, but not consumed";
   run.ledger.Consume(checkpoint);
-  EXPECT_EQ(run.Capacity(), 4);
+  EXPECT_EQ(run.limit(), AdmissionLimit::kNone);
   EXPECT_TRUE(run.NextGroup(DeviceKind::kHost).has_value());
 }
 
@@ -134,9 +149,10 @@ TEST(Run, TrajectoriesThatAreTooOldMakeRoomForFreshOnes) {
   const auto plan = run.NextGroup(DeviceKind::kHost);
   run.Admit(*plan, DeviceKind::kHost);
   for (int i = 0; i < 4; ++i) run.Accept(plan->group, Episode({1, 0}));
-  EXPECT_EQ(run.Capacity(), 12);
+  while (const auto next = run.NextGroup(DeviceKind::kHost)) run.Admit(*next, DeviceKind::kHost);
+  EXPECT_EQ(run.running_episodes(), 12);
   run.line.Advance({1, 2});  // staleness 1
-  EXPECT_EQ(run.Capacity(), 16);
+  EXPECT_EQ(run.limit(), AdmissionLimit::kNone);
 }
 
 TEST(Run, ASmallerGroupIsAdmittedWhenNothingRunsAndAWholeOneWouldNeverFit) {

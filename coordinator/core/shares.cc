@@ -182,13 +182,13 @@ void Shares::List(Tenant& tenant) {
 
 bool Shares::HasWork(Credit credit) {
   Relist();
-  return credit == Credit::kCommon ? !turns_.empty() : urgent_turns_ > 0;
+  return credit == Credit::kUrgent ? urgent_turns_ > 0 : !turns_.empty();
 }
 
 bool Shares::Serve(Credit credit, const std::function<bool(const Needs&)>& takes,
                    const std::function<Answer(uint64_t)>& offer) {
   const auto may_take = [&](const Needs& needs) {
-    return (credit == Credit::kCommon || needs.policy.empty()) && takes(needs);
+    return (credit != Credit::kUrgent || needs.policy.empty()) && takes(needs);
   };
   const bool even = (common_serves_ + 1) % kEvenTurn == 0;
   const Order order = credit == Credit::kUrgent ? kUrgent : even ? kEven : kUsual;
@@ -201,7 +201,7 @@ bool Shares::Serve(Credit credit, const std::function<bool(const Needs&)>& takes
     if (std::exchange(last, turn->level) == turn->level ||
         !ServeFrom(*turn->level, may_take, offer))
       continue;
-    common_serves_ += credit == Credit::kCommon;
+    common_serves_ += credit != Credit::kUrgent;
     return true;
   }
   return false;

@@ -23,7 +23,7 @@ void TrainingNotifier::OpenStreamOf(const TrainingRun& run) {
 }
 
 bool TrainingNotifier::AwaitsGroupsOf(TimePoint now, const TrainingRun& run) const {
-  return run.learns() && state_.learner.awaits_groups() && state_.learner.alive(now);
+  return run.learns() && state_.learner.alive(now);
 }
 
 std::set<GroupId> TrainingNotifier::ActiveGroups(TimePoint now, RunId run) const {
@@ -36,30 +36,40 @@ std::set<GroupId> TrainingNotifier::ActiveGroups(TimePoint now, RunId run) const
   return active;
 }
 
-void TrainingNotifier::SendSettled(const TrainingRun& run, GroupId below) {
-  state_.learner.Talk(run.id()).settled = below;
-  outbox_.Durably(
-      SendLearner{state_.learner.peer(), GroupsSettled{run.id(), below, run.ledger.end()}});
+void TrainingNotifier::SendOpenGroups(const TrainingRun& run) {
+  OpenGroups report{.run = run.id(),
+                    .open = run.OpenTrainingGroups(),
+                    .next_group = run.next_group(),
+                    .end_seq = run.ledger.end(),
+                    .staleness = static_cast<uint32_t>(run.staleness()),
+                    .epoch = state_.epoch,
+                    .number = ++group_reports_};
+  const std::set<GroupId>& without_worker = state_.learner.Talk(run.id()).without_worker;
+  for (OpenGroup& open : report.open) open.lacks_worker = without_worker.contains(open.group);
+  outbox_.Durably(SendLearner{state_.learner.peer(), std::move(report)});
 }
 
-void TrainingNotifier::SettleGroups(TimePoint now, const TrainingRun& run) {
-  if (!AwaitsGroupsOf(now, run)) return;
-  const GroupId settled = state_.learner.Talk(run.id()).settled;
-  if (const GroupId open = run.FirstOpenGroup(settled); open > settled) SendSettled(run, open);
+void TrainingNotifier::EpisodeEnded(TimePoint now, const TrainingRun& run, GroupId group) {
+  if (!IsValidationGroup(group) && !run.IsLive(group) && AwaitsGroupsOf(now, run))
+    SendOpenGroups(run);
 }
 
-void TrainingNotifier::RepeatSettledGroups(TimePoint now, const TrainingRun& run) {
+void TrainingNotifier::RepeatOpenGroups(TimePoint now, const TrainingRun& run) {
   if (run.ledger.drained() || !AwaitsGroupsOf(now, run)) return;
-  GroupId open = run.FirstOpenGroup(state_.learner.Talk(run.id()).settled);
+  std::set<GroupId>& without_worker = state_.learner.Talk(run.id()).without_worker;
+  const std::set<GroupId> before = std::exchange(without_worker, {});
   if (state_.jobs.QueuedOf(run.id()) > 0) {
     const std::set<GroupId> active = ActiveGroups(now, run.id());
-    while (open.value() + 1 < run.next_group().value() && !active.contains(open)) {
-      outbox_.Warn("group_not_awaited", {{"run", std::to_string(run.id().value())},
-                                         {"group", std::to_string(open.value())}});
-      open = run.FirstOpenGroup(GroupId(open.value() + 1));
+    for (const OpenGroup& open : run.OpenTrainingGroups()) {
+      if (active.contains(open.group) || open.group.value() + 1 == run.next_group().value())
+        continue;
+      without_worker.insert(open.group);
+      if (!before.contains(open.group))
+        outbox_.Warn("group_not_awaited", {{"run", std::to_string(run.id().value())},
+                                           {"group", std::to_string(open.group.value())}});
     }
   }
-  SendSettled(run, open);
+  SendOpenGroups(run);
 }
 
 void TrainingNotifier::TellLearner(TimePoint now, TrainingRun& run) {

@@ -18,12 +18,11 @@ class TrainingNotifier {
   void OpenStreamOf(const TrainingRun& run);
   // Sends TrainRun or CloseRun if one is due, at most once per repeat interval.
   void TellLearner(TimePoint now, TrainingRun& run);
-  // Tells the learner if the run's oldest open groups have ended. The learner waits for them, so
-  // that faster groups cannot make them stale.
-  void SettleGroups(TimePoint now, const TrainingRun& run);
-  // Repeats that message. It also settles groups that have had no worker for a lease period while
+  // Sends the learner the run's open groups if this episode was the last of its group.
+  void EpisodeEnded(TimePoint now, const TrainingRun& run, GroupId group);
+  // Repeats that message. It also marks the groups that have had no worker for a lease period while
   // later ones exist, so that a lost worker cannot stall the run.
-  void RepeatSettledGroups(TimePoint now, const TrainingRun& run);
+  void RepeatOpenGroups(TimePoint now, const TrainingRun& run);
   // Announces the run's newest weights, unless the worker already uses them.
   void AnnounceTo(TimePoint now, Worker& worker, RunId run);
 
@@ -32,12 +31,13 @@ class TrainingNotifier {
   [[nodiscard]] bool AwaitsGroupsOf(TimePoint now, const TrainingRun& run) const;
   // Returns the groups with an episode that is leased, or was queued less than a lease period ago.
   [[nodiscard]] std::set<GroupId> ActiveGroups(TimePoint now, RunId run) const;
-  void SendSettled(const TrainingRun& run, GroupId below);
+  void SendOpenGroups(const TrainingRun& run);
 
   ClusterState& state_;
   Outbox& outbox_;
 
   std::string cluster_;
+  uint64_t group_reports_ = 0;
 };
 
 }  // namespace warpsmith

@@ -7,11 +7,11 @@ namespace warpsmith {
 namespace {
 
 // One worker holds both groups that the staleness bound admits.
-class SettledGroupsTest : public CoordinatorTest {
+class OpenGroupsTest : public CoordinatorTest {
  protected:
-  SettledGroupsTest() {
+  OpenGroupsTest() {
     Registers(kAnna, 8);
-    LearnerJoins("lena", {.awaits_groups = true});
+    LearnerJoins("lena");
     RunSpec spec = GrammarSpec();
     spec.algorithm.batch_episodes = 4;
     run_ = Submit(spec);
@@ -20,45 +20,55 @@ class SettledGroupsTest : public CoordinatorTest {
   void FinishGroup(size_t group) {
     for (size_t episode = 0; episode < 4; ++episode) Finishes(kAnna, jobs_.at(4 * group + episode));
   }
-  GroupsSettled AfterHeartbeat() {
+  OpenGroups AfterHeartbeat() {
     LearnerSays("lena", Heartbeat{});
-    const auto heard = LearnerHeard<GroupsSettled>("lena");
-    return heard.empty() ? GroupsSettled{} : heard.back();
+    const auto heard = LearnerHeard<OpenGroups>("lena");
+    return heard.empty() ? OpenGroups{} : heard.back();
   }
 
   RunId run_;
   std::vector<AssignJob> jobs_;
 };
 
-TEST_F(SettledGroupsTest, ALaterGroupIsSettledWithTheSlowOneAndOnlyWhenThatIsDurable) {
+TEST_F(OpenGroupsTest, TheEndOfAGroupIsReportedOnlyWhenItIsDurable) {
   FinishGroup(1);
-  EXPECT_EQ(AfterHeartbeat().below, GroupId(0));
+  const OpenGroups first = LearnerHeard<OpenGroups>("lena").at(0);
+  EXPECT_THAT(first.open, testing::ElementsAre(OpenGroup{GroupId(0), 4}));
+  EXPECT_EQ(first.next_group, GroupId(2));
   store_works = false;
   FinishGroup(0);
-  EXPECT_THAT(LearnerHeard<GroupsSettled>("lena"), testing::IsEmpty());
+  EXPECT_THAT(LearnerHeard<OpenGroups>("lena"), testing::IsEmpty());
   StoreCatchesUp();
-  EXPECT_THAT(LearnerHeard<GroupsSettled>("lena"),
-              testing::ElementsAre(GroupsSettled{run_, GroupId(2), 8}));
-  EXPECT_EQ(AfterHeartbeat(), (GroupsSettled{run_, GroupId(2), 8}));
+  const OpenGroups second = LearnerHeard<OpenGroups>("lena").at(0);
+  EXPECT_THAT(second.open, testing::IsEmpty());
+  EXPECT_EQ(second.end_seq, 8U);
+  EXPECT_GT(second.number, first.number);
+  EXPECT_GT(AfterHeartbeat().number, second.number);
 }
 
-TEST_F(SettledGroupsTest, TheGroupOfALostWorkerIsAwaitedForOneMoreLeasePeriod) {
+TEST_F(OpenGroupsTest, TheGroupOfALostWorkerIsAwaitedForOneMoreLeasePeriod) {
   FinishGroup(1);
   Pass(settings.dead + settings.lease / 2);
   ASSERT_EQ(StatusOf(run_).jobs_queued, 4);
-  EXPECT_EQ(AfterHeartbeat().below, GroupId(0));
+  EXPECT_FALSE(AfterHeartbeat().open.at(0).lacks_worker);
   Pass(settings.lease);
-  EXPECT_EQ(AfterHeartbeat(), (GroupsSettled{run_, GroupId(2), 4}));
+  EXPECT_TRUE(AfterHeartbeat().open.at(0).lacks_worker);
 }
 
-TEST_F(SettledGroupsTest, AnEarlierLearnerIsToldNothing) {
-  LearnerJoins("lola");
+TEST_F(OpenGroupsTest, AStepWhoseAnnouncementWasLostAdmitsNoGroup) {
+  LearnerSays("lena", Weights(run_, {1, 0}));
+  Says(kAnna, WeightsInUse{run_, {1, 0}});
   FinishGroup(0);
-  LearnerSays("lola", Heartbeat{});
-  EXPECT_THAT(LearnerHeard<GroupsSettled>("lola"), testing::IsEmpty());
+  const TrajectoriesTaken taken{.run = run_, .watermark = {.below = 4}, .version = {1, 1}};
+  LearnerSays("lena", taken);
+  EXPECT_THAT(Heard<AssignJob>(kAnna), testing::IsEmpty());
+  LearnerSays("lena", Weights(run_, {1, 1}));
+  Says(kAnna, WeightsInUse{run_, {1, 1}});
+  LearnerSays("lena", taken);
+  EXPECT_THAT(Heard<AssignJob>(kAnna), testing::SizeIs(4));
 }
 
-TEST_F(SettledGroupsTest, TheStatusCountsARepeatedReportOfDiscardsOnceAndKeepsIt) {
+TEST_F(OpenGroupsTest, TheStatusCountsARepeatedReportOfDiscardsOnceAndKeepsIt) {
   FinishGroup(0);
   CheckpointDurable step = Checkpoint(run_, {1, 1}, {}, {0, 1, 2, 3});
   step.report.discards = {{.task = TaskId("small/add"), .max_reply_tokens = 64, .stale = 2}};
@@ -68,7 +78,7 @@ TEST_F(SettledGroupsTest, TheStatusCountsARepeatedReportOfDiscardsOnceAndKeepsIt
   EXPECT_EQ(StatusOf(run_).discards, step.report.discards);
 }
 
-TEST_F(SettledGroupsTest, TheStatusCountsARepeatedStepWithoutAGradientOnceAndKeepsIt) {
+TEST_F(OpenGroupsTest, TheStatusCountsARepeatedStepWithoutAGradientOnceAndKeepsIt) {
   FinishGroup(0);
   CheckpointDurable step = Checkpoint(run_, {1, 1}, {}, {0, 1, 2, 3});
   step.report.step = 1;

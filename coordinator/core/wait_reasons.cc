@@ -188,6 +188,7 @@ void WaitReasons::AddWorkers(TimePoint now, const TrainingRun* run, const Job* j
     if (worker.leaving || state_.workers.torpid(worker, now))
       ++silent;
     else if (!eligibility_.HasRoom(worker, Credit::kCommon) &&
+             !(run != nullptr && eligibility_.HasSamplingRoom(worker, *run)) &&
              !(job != nullptr && eligibility_.HasUrgentRoom(worker, *job) &&
                state_.shares.BelowLastPlace(TenantOf(state_.ClaimOf(*job)))))
       ++full;
@@ -274,8 +275,8 @@ std::vector<Wait> WaitReasons::WaitsOf(TimePoint now, const TrainingRun& run) co
                          " more evaluations, and its next group has " +
                          std::to_string(next->evaluations()),
                      "`warpsmith quota " + tenant + " --evaluations N` allows more"});
-  if (!run.spent() && run.Capacity() <= 0 && run.running_episodes() == 0 &&
-      run.validation.running() == nullptr)
+  if (!run.spent() && run.running_episodes() == 0 && run.validation.running() == nullptr &&
+      run.limit() != AdmissionLimit::kNone)
     waits.push_back(
         {WaitReason::kStaleness, "waits for the learner to consume the accepted trajectories", ""});
   if (!waits.empty() || (!queued && !next)) return waits;
@@ -351,6 +352,9 @@ int64_t WaitReasons::Demand(TimePoint now, DeviceKind kind) const {
     const TrainingRun* run = key.kinds.empty() ? &state_.runs.at(key.run) : nullptr;  // of episodes
     if (!goes_to(run ? run->needs() : queue.needs())) continue;
     jobs += queue.leased;
+    // More workers would not speed up the episodes that wait for a model server.
+    if (run != nullptr && run->room() && state_.workers.HasSamplingCredits())
+      jobs -= std::clamp<int64_t>(run->awaiting_reply(), 0, std::max<int64_t>(queue.leased - 1, 0));
     if (!queue.ready.empty() &&
         more_workers_help(WaitsOf(now, *state_.jobs.Find(*queue.ready.begin()))))
       jobs += static_cast<int64_t>(queue.ready.size());

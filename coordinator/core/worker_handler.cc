@@ -8,12 +8,14 @@
 #include "common/model/protocol.h"
 #include "common/model/reply_time.h"
 #include "coordinator/core/archive.h"
+#include "coordinator/core/server_shares.h"
 
 namespace warpsmith {
 namespace {
 
 // Jobs at once; more is a mistake, and every one of them would be made and granted in one step.
 constexpr uint32_t kMostCapacity = 1024;
+constexpr uint32_t kMaxSamplingCredits = 8192;
 
 // The least time until steps that were read for a worker are read for it again.
 constexpr Duration kReadAgain = std::chrono::seconds(1);
@@ -39,7 +41,7 @@ void WorkerHandler::On(TimePoint now, WorkerSaid& event) {
                                            state_.runs))
         outbox_.Emit(*std::move(read));
     } else if constexpr (std::is_same_v<Message, ServerLoad>) {
-      state_.server_loads[message.model] = message;
+      RecordServerLoad(state_, message);
     } else if constexpr (requires { results_.OnWorker(now, *worker, message); }) {
       results_.OnWorker(now, *worker, message);
     } else {
@@ -78,6 +80,7 @@ void WorkerHandler::OnRegister(TimePoint now, const WorkerId& id, RegisterWorker
   }
   // At least one, or jobs that are better judged by this worker would wait for it for ever.
   offer.credits = std::clamp(offer.credits, 1u, kMostCapacity);
+  offer.sampling_credits = std::min(offer.sampling_credits, kMaxSamplingCredits);
   if (state_.workers.Find(id) == nullptr)
     outbox_.Say("worker_registered", {{"worker", id.value()}, {"name", offer.name}});
   Worker& worker = state_.workers.Register(id, std::move(offer), now);
@@ -137,8 +140,7 @@ std::optional<HeldLease> WorkerHandler::Adopt(TimePoint now, const WorkerId& id,
   if (job->state == JobState::kQueued) state_.jobs.Resume(*job);
   const Fence fence{state_.epoch, job->attempt};
   state_.leases.Grant(job->id, fence, id, held.device_index,
-                      eligibility_.HasUrgentRoom(*state_.workers.Find(id), *job) ? Credit::kUrgent
-                                                                                 : Credit::kCommon);
+                      eligibility_.CreditToAdopt(*state_.workers.Find(id), *job));
   state_.leases.Begin(job->id, fence, now);
   outbox_.Put(job->Change());
   outbox_.Say("lease_adopted", {{"job", std::to_string(job->id.value())}, {"worker", id.value()}});

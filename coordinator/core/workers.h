@@ -3,6 +3,7 @@
 // dead (forgotten; its work moves).
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <optional>
@@ -64,6 +65,7 @@ struct Worker {
   // Jobs of a class that it may hold at once.
   size_t credits(Credit credit) const {
     if (credit == Credit::kUrgent) return offer.devices.size();
+    if (credit == Credit::kSampling) return offer.sampling_credits;
     return offer.credits;
   }
   // What it needs for a task (reference, baselines, compiled kernels) is probably still there.
@@ -117,6 +119,10 @@ class WorkerTable {
   std::optional<DeviceKind> FirstKind(const std::string& policy,
                                       const std::vector<DeviceKind>& kinds,
                                       const DeviceFilter& filter = {}) const;
+  [[nodiscard]] bool HasSamplingCredits() const {
+    return std::ranges::any_of(
+        workers_, [](const auto& entry) { return entry.second.offer.sampling_credits > 0; });
+  }
   std::map<WorkerId, Worker>& all() { return workers_; }
   const std::map<WorkerId, Worker>& all() const { return workers_; }
 

@@ -6,6 +6,7 @@
 
 #include "common/base/check.h"
 #include "common/model/discards.h"
+#include "common/model/staleness.h"
 #include "common/model/trajectory.h"
 #include "learner/core/advantages.h"
 #include "learner/core/batch_report.h"
@@ -34,7 +35,6 @@ bool Batches::IsKnown(uint64_t seq) const {
 
 bool Batches::Add(uint64_t seq, Trajectory trajectory) {
   if (IsKnown(seq)) return false;
-  ++seen_[trajectory.id.group];
   const EpisodeSummary episode = Summarize(trajectory);
   const bool trainable = IsTrainable(trajectory);
   pending_.emplace(seq, Pending{std::move(trajectory), episode, trainable});
@@ -57,6 +57,7 @@ void Batches::Consume(uint64_t seq, Fate fate, Batch& batch) {
 void Batches::GiveUp(uint64_t seq, Fate fate) {
   gone_.push_back({.publish_seq = seq, .fate = fate});
   const Trajectory& trajectory = pending_.at(seq).trajectory;
+  gone_groups_.insert(trajectory.id.group);
   DiscardCount count{.task = trajectory.task,
                      .max_reply_tokens = trajectory.left_out ? trajectory.left_out_reply_tokens
                                                              : ReplyTokensOf(trajectory.steps)};
@@ -67,6 +68,7 @@ void Batches::GiveUp(uint64_t seq, Fate fate) {
 }
 
 Batches::Groups Batches::Sieve(const TrainedLine& line) {
+  order_.Advance([this](uint64_t end_seq) { return HasAllBelow(end_seq); });
   Groups groups;
   for (auto it = pending_.begin(); it != pending_.end();) {
     const auto& [seq, pending] = *it++;
@@ -128,14 +130,20 @@ bool Batches::AdmissionMayWait(const Groups& groups) const {
       ++alone;
   }
   counted += std::min(alone, unreadable_);  // which may have been their peers
-  const auto capacity = (static_cast<size_t>(algorithm_.staleness) + 1) *
-                        static_cast<size_t>(algorithm_.batch_episodes);
-  return counted >= capacity;
+  const auto batches = static_cast<size_t>(std::min(algorithm_.staleness + 1, kMaxFinishedBatches));
+  const auto is_trainable = [&](const auto& group) { return order_.IsTrainable(group.first); };
+  return !order_.AwaitsAnyGroup() && std::ranges::all_of(groups, is_trainable) &&
+         counted >= batches * static_cast<size_t>(algorithm_.batch_episodes);
 }
 
-bool Batches::IsWhole(const GroupId& group) const {
-  const auto seen = seen_.find(group);
-  return seen != seen_.end() && seen->second >= algorithm_.group;
+FinishedEpisodes Batches::FinishedOf(const Groups& groups, GroupId group) const {
+  FinishedEpisodes finished;
+  const auto members = groups.find(group);
+  if (members == groups.end()) return finished;
+  finished.count = members->second.size();
+  for (const uint64_t seq : members->second)
+    finished.oldest_step = std::min(finished.oldest_step, pending_.at(seq).episode.oldest.step);
+  return finished;
 }
 
 void Batches::Take(const std::vector<std::vector<uint64_t>>& groups, Batch& batch) {
@@ -147,79 +155,38 @@ void Batches::Take(const std::vector<std::vector<uint64_t>>& groups, Batch& batc
   batch.replaced_groups = std::exchange(replaced_groups_, 0);
   batch.discards = std::exchange(discards_, {});
   batch.dropped_turns = std::exchange(dropped_turns_, {});
+  batch.groups = std::exchange(gone_groups_, {});
   std::vector<uint64_t> numbers;
   for (const auto& group : groups) numbers.insert(numbers.end(), group.begin(), group.end());
   std::sort(numbers.begin(), numbers.end());
   for (const uint64_t seq : numbers) {
     const auto found = pending_.find(seq);
     Consume(seq, Fate::kTrained, batch);
+    batch.groups.insert(found->second.trajectory.id.group);
     batch.trajectories.push_back(std::move(found->second.trajectory));
     pending_.erase(found);
   }
-  ForgetFinishedGroups();
 }
 
-void Batches::ForgetFinishedGroups() {
-  std::set<GroupId> pending;
-  for (const auto& [seq, waiting] : pending_) pending.insert(waiting.trajectory.id.group);
-  std::erase_if(seen_, [&](const auto& group) {
-    return group.second >= algorithm_.group && !pending.contains(group.first);
-  });
-}
-
-void Batches::Settle(GroupId below, uint64_t end_seq) {
-  if (below > settled_) settling_.emplace(below, end_seq);
-}
-
-std::optional<Batch> Batches::CutInOrder(const TrainedLine& line) {
-  while (!settling_.empty() && HasAllBelow(settling_.begin()->second))
-    settled_ = settling_.extract(settling_.begin()).key();
+std::optional<Batch> Batches::Cut(const TrainedLine& line) {
   const Groups groups = Sieve(line);
   const auto wanted = static_cast<size_t>(algorithm_.batch_episodes);
   std::vector<std::vector<uint64_t>> oldest;
   size_t taken = 0;
+  GroupId last;
   for (const auto& [id, numbers] : groups) {
     if (taken >= wanted) break;
-    if (id >= settled_) return std::nullopt;
-    if (numbers.size() < 2) continue;
+    if (numbers.size() < 2 || !order_.IsTrainable(id)) continue;
     oldest.push_back(numbers);
     taken += numbers.size();
+    last = id;
   }
   if (taken < wanted && (gone_.empty() || !AdmissionMayWait(groups))) return std::nullopt;
+  if (!order_.MayOvertake(last, line.current().step, wanted,
+                          [&](GroupId group) { return FinishedOf(groups, group); }))
+    return std::nullopt;
   Batch batch;
   Take(oldest, batch);
-  return batch;
-}
-
-std::optional<Batch> Batches::Cut(const TrainedLine& line) {
-  Batch batch;
-  const Groups groups = Sieve(line);
-  std::vector<std::vector<uint64_t>> whole, all;
-  for (const auto& [id, numbers] : groups) {
-    if (numbers.size() < 2) continue;  // no peers: nothing to compare with
-    all.push_back(numbers);
-    if (IsWhole(id)) whole.push_back(numbers);
-  }
-  const auto oldest_first = [](const auto& a, const auto& b) { return a.front() < b.front(); };
-  const auto wanted = static_cast<size_t>(algorithm_.batch_episodes);
-  for (auto* candidates : {&whole, &all}) {
-    std::sort(candidates->begin(), candidates->end(), oldest_first);
-    size_t total = 0, enough = 0, taken = 0;
-    for (const auto& numbers : *candidates) {
-      total += numbers.size();
-      if (taken < wanted) {
-        taken += numbers.size();
-        ++enough;
-      }
-    }
-    const bool patient = candidates == &all && algorithm_.staleness > 0;
-    if (total < (patient ? wanted + wanted / 2 : wanted)) continue;
-    candidates->resize(enough);
-    Take(*candidates, batch);
-    return batch;
-  }
-  if (gone_.empty() || !AdmissionMayWait(groups)) return std::nullopt;
-  Take(all, batch);
   return batch;
 }
 
@@ -244,6 +211,7 @@ std::optional<Batch> Batches::CutAgain(const std::vector<ConsumedTrajectory>& co
   Batch batch;
   for (const auto& [seq, fate] : consumed) {
     auto found = pending_.extract(seq);
+    if (found) batch.groups.insert(found.mapped().trajectory.id.group);
     if (found && fate == Fate::kTrained)
       batch.trajectories.push_back(std::move(found.mapped().trajectory));
     if (found && fate == Fate::kDropped)
@@ -255,7 +223,6 @@ std::optional<Batch> Batches::CutAgain(const std::vector<ConsumedTrajectory>& co
     }
     Consume(seq, found ? fate : Fate::kDropped, batch);
   }
-  ForgetFinishedGroups();
   // Only unreadable payloads can be in `gone_` before the first cut.
   discards_.clear();
   if (unreadable_ > 0) AddDiscards({.dropped = static_cast<int64_t>(unreadable_)}, discards_);

@@ -9,18 +9,11 @@
 // - Trajectories whose oldest turn is more than `staleness` steps behind the current version, or
 //   was sampled off the current line of versions, are stale: never trained.
 // - Trajectories without a trainable turn (advantages.h) are dropped.
-// - CutInOrder trains groups in the order of their admission, and waits for each until the
-//   coordinator settles it. The admission capacity (coordinator/core/runs.h) then keeps every
-//   episode within the staleness bound, however long it takes.
-// - Cut serves a coordinator up to release 0.6, which settles no groups, so fast groups overtake
-//   slow ones. A group is whole when all `group` episodes have been seen. As soon as whole groups
-//   hold `batch_episodes` usable trajectories, those that arrived first become the batch.
+// - A batch consists of the oldest groups that have ended. It overtakes an open group only if that
+//   leaves the group a step within the staleness limit (group_order.h).
 // - With dynamic sampling (Yu et al., "DAPO", 2025), a whole group without a gradient
 //   (group_signals.h) is dropped, up to `max_replaced_groups` per batch. The caller reports
 //   `replaced()` to the coordinator at once, which then admits new groups in their place.
-// - Groups need not become whole (an episode may be given up elsewhere), so in Cut, when usable
-//   trajectories in groups of two or more reach 1.5 x batch_episodes (batch_episodes where
-//   staleness is 0, for then no more can come), the oldest groups are taken as they are.
 // - What is given up is told with the next batch, and until then some of it counts for admission
 //   (coordinator/core/ledger.h: an unreadable payload, or a reward without an advantage). Where
 //   that and what is pending use up the admission capacity, no more can come: a batch is made of
@@ -31,10 +24,13 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
+#include <utility>
 #include <vector>
 
 #include "common/model/run.h"
 #include "learner/core/custom_rewards.h"
+#include "learner/core/group_order.h"
 #include "learner/core/group_signals.h"
 #include "learner/core/watermark.h"
 #include "schema/learner.h"
@@ -74,6 +70,7 @@ struct Batch {
   std::vector<DiscardCount> discards = {};
   std::vector<CustomScores> scores = {};      // A reward function gives one to each trajectory.
   std::vector<TurnScore> dropped_turns = {};  // of the dropped trajectories in `consumed`
+  std::set<GroupId> groups = {};              // of `consumed`, whatever their fate
 };
 
 class Batches {
@@ -86,11 +83,10 @@ class Batches {
   // A sequence number whose payload is lost for good or makes no sense. False: known already.
   bool Drop(uint64_t seq);
 
-  // Records that no group below `below` is awaited once all numbers below `end_seq` were added.
-  void Settle(GroupId below, uint64_t end_seq);
+  void SetOpenGroups(OpenGroups report) { order_.Receive(std::move(report)); }
+  // Records that every group has ended once all numbers below `end_seq` were added.
+  void Close(uint64_t end_seq) { order_.Close(end_seq); }
 
-  // Returns the oldest settled groups, if they are enough for a batch.
-  [[nodiscard]] std::optional<Batch> CutInOrder(const TrainedLine& line);
   // The next batch, if there is enough for one. What it consumed is in the watermark from now on.
   std::optional<Batch> Cut(const TrainedLine& line);
   // Everything that is left, however little; nothing where no number waits. Its trajectories may be
@@ -106,8 +102,6 @@ class Batches {
   // Returns the trajectories that dynamic sampling has dropped since the last batch.
   [[nodiscard]] const std::vector<uint64_t>& replaced() const { return replaced_; }
   [[nodiscard]] const GroupSignals& signals() const { return signals_; }
-  // What it keeps of groups; bounded by what is pending and the groups that never became whole.
-  size_t remembered_groups() const { return seen_.size(); }
   TrainingWatermark watermark() const { return watermark_.Save(); }
 
  private:
@@ -120,10 +114,10 @@ class Batches {
   Groups Sieve(const TrainedLine& line);
   void ReplaceGroupsWithoutGradient(Groups& groups);
   bool IsInTime(const EpisodeSummary& episode, const TrainedLine& line) const;
-  bool IsWhole(const GroupId& group) const;
+  bool IsWhole(const GroupId& group) const { return order_.HasEnded(group); }
+  [[nodiscard]] FinishedEpisodes FinishedOf(const Groups& groups, GroupId group) const;
   // Whether the coordinator may be unable to admit anything before it hears what was given up.
   bool AdmissionMayWait(const Groups& groups) const;
-  void ForgetFinishedGroups();
   void Take(const std::vector<std::vector<uint64_t>>& groups, Batch& batch);
 
   const Algorithm algorithm_;
@@ -143,11 +137,9 @@ class Batches {
   int32_t replaced_groups_ = 0;
   std::vector<TurnScore> dropped_turns_;
   GroupSignals signals_;
-  std::vector<DiscardCount> discards_;    // These count `gone_`.
-  GroupId settled_;                       // No group below it is awaited.
-  std::map<GroupId, uint64_t> settling_;  // These calls of Settle await their trajectories.
-  // Episodes of a group, whatever became of them, until the last of a whole group is consumed.
-  std::map<GroupId, int> seen_;
+  std::vector<DiscardCount> discards_;  // These count `gone_`.
+  std::set<GroupId> gone_groups_;
+  GroupOrder order_;
 };
 
 }  // namespace warpsmith

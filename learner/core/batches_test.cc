@@ -48,6 +48,17 @@ std::vector<uint64_t> Numbers(const Batch& batch, Fate fate) {
 
 const TrainedLine kStart({1, 0}, {});
 
+// Cuts after a coordinator has reported that all groups but the `open` ones have ended.
+std::optional<Batch> CutWith(Batches& batches, const TrainedLine& line,
+                             std::vector<OpenGroup> open = {}, uint32_t staleness = 4) {
+  static uint64_t number = 0;
+  batches.SetOpenGroups({.open = std::move(open),
+                         .next_group = GroupId(1000),
+                         .staleness = staleness,
+                         .number = ++number});
+  return batches.Cut(line);
+}
+
 TEST(TrainedLine, ForgetsStepsThatARestartUndid) {
   TrainedLine line({1, 5}, {});
   line.Advance({2, 5});  // the new learner found a checkpoint at step 5
@@ -87,14 +98,15 @@ TEST(Batches, WaitsForWholeGroups) {
   batches.Add(1, Episode(2));
   batches.Add(2, Episode(3));
   batches.Add(3, Episode(2));
-  EXPECT_FALSE(batches.Cut(kStart));
+  EXPECT_FALSE(CutWith(batches, kStart, {{GroupId(1), 1}, {GroupId(3), 1}}));
   batches.Add(4, Episode(3));
-  const auto batch = batches.Cut(kStart);
+  const auto batch = CutWith(batches, kStart, {{GroupId(1), 1}});
   ASSERT_TRUE(batch);
   EXPECT_THAT(Numbers(*batch, Fate::kTrained), ElementsAre(1, 2, 3, 4));
+  EXPECT_THAT(batch->groups, ElementsAre(GroupId(2), GroupId(3)));
   EXPECT_THAT(batch->trajectories, SizeIs(4));
   EXPECT_EQ(batches.watermark(), (TrainingWatermark{.below = 0, .exceptions = {1, 2, 3, 4}}));
-  EXPECT_FALSE(batches.Cut(kStart));
+  EXPECT_FALSE(CutWith(batches, kStart));
 }
 
 TEST(Batches, AGroupThatWillNeverBeWholeDoesNotHoldTheRunUp) {
@@ -102,18 +114,9 @@ TEST(Batches, AGroupThatWillNeverBeWholeDoesNotHoldTheRunUp) {
   Batches strict(Small(3, 5, 0), {});
   for (uint64_t seq : {0, 1}) strict.Add(seq, Episode(1));
   for (uint64_t seq : {2, 3, 4}) strict.Add(seq, Episode(2));
-  const auto all = strict.Cut(kStart);
+  const auto all = CutWith(strict, kStart);
   ASSERT_TRUE(all);
   EXPECT_THAT(Numbers(*all, Fate::kTrained), ElementsAre(0, 1, 2, 3, 4));
-
-  Batches patient(Small(4, 4, 1), {});
-  for (uint64_t seq : {0, 1}) patient.Add(seq, Episode(1));
-  for (uint64_t seq : {2, 3}) patient.Add(seq, Episode(2));
-  EXPECT_FALSE(patient.Cut(kStart));
-  for (uint64_t seq : {4, 5}) patient.Add(seq, Episode(3));
-  const auto oldest = patient.Cut(kStart);
-  ASSERT_TRUE(oldest);
-  EXPECT_THAT(Numbers(*oldest, Fate::kTrained), ElementsAre(0, 1, 2, 3));
 }
 
 TEST(Batches, OverAgeIsStaleAtTheCutNotAtArrival) {
@@ -124,7 +127,7 @@ TEST(Batches, OverAgeIsStaleAtTheCutNotAtArrival) {
   batches.Add(2, Episode(2, {1, 5}));
   batches.Add(3, Episode(2, {1, 7}));
   const TrainedLine line({1, 7}, {});
-  const auto batch = batches.Cut(line);
+  const auto batch = CutWith(batches, line);
   ASSERT_TRUE(batch);
   EXPECT_THAT(Numbers(*batch, Fate::kStale), ElementsAre(0));
   EXPECT_THAT(Numbers(*batch, Fate::kTrained), ElementsAre(2, 3));
@@ -150,7 +153,7 @@ TEST(Batches, VersionsOffTheLineAreStale) {
   batches.Add(0, Episode(1, {1, 9}));
   batches.Add(1, Episode(1, {1, 5}));
   batches.Add(2, Episode(1, {2, 6}));
-  const auto batch = batches.Cut(TrainedLine({2, 6}, {{1, 5}}));
+  const auto batch = CutWith(batches, TrainedLine({2, 6}, {{1, 5}}));
   ASSERT_TRUE(batch);
   EXPECT_THAT(Numbers(*batch, Fate::kStale), ElementsAre(0));
   EXPECT_THAT(Numbers(*batch, Fate::kTrained), ElementsAre(1, 2));
@@ -160,10 +163,10 @@ TEST(Batches, InfrastructureFillsNoBatch) {
   Batches batches(Small(2, 2, 4), {});
   batches.Add(0, LostEpisode(1));
   batches.Add(1, Episode(1));
-  EXPECT_FALSE(batches.Cut(kStart));
+  EXPECT_FALSE(CutWith(batches, kStart));
   batches.Add(2, Episode(2));
   batches.Add(3, Episode(2));
-  const auto batch = batches.Cut(kStart);
+  const auto batch = CutWith(batches, kStart);
   ASSERT_TRUE(batch);
   EXPECT_THAT(Numbers(*batch, Fate::kDropped), ElementsAre(0, 1));
   EXPECT_THAT(Numbers(*batch, Fate::kTrained), ElementsAre(2, 3));
@@ -186,19 +189,17 @@ TEST(Batches, WhatIsGivenUpAndStillCountsForAdmissionDoesNotHoldTheRunUp) {
       batches.Drop(0);
     batches.Add(1, Episode(1));
     batches.Add(2, Episode(2));
-    EXPECT_FALSE(batches.Cut(kStart)) << "one more is on its way";
+    EXPECT_FALSE(CutWith(batches, kStart, {{GroupId(2), 1}})) << "one more is on its way";
     batches.Add(3, Episode(2));
-    const auto batch = batches.Cut(kStart);
+    const auto batch = CutWith(batches, kStart);
     ASSERT_TRUE(batch) << readable;
     EXPECT_THAT(Numbers(*batch, Fate::kTrained), ElementsAre(2, 3));
     EXPECT_THAT(batch->trajectories, SizeIs(2));
-    // The peer of what cannot be read waits for another one, and is too old for the next batch.
-    EXPECT_EQ(Numbers(*batch, Fate::kDropped),
-              readable ? (std::vector<uint64_t>{0, 1}) : (std::vector<uint64_t>{0}));
+    EXPECT_THAT(Numbers(*batch, Fate::kDropped), ElementsAre(0, 1));
 
     for (uint64_t seq : {4, 5}) batches.Add(seq, Episode(3, {1, 1}));
     for (uint64_t seq : {6, 7}) batches.Add(seq, Episode(4, {1, 1}));
-    const auto next = batches.Cut(TrainedLine({1, 1}, {}));
+    const auto next = CutWith(batches, TrainedLine({1, 1}, {}));
     ASSERT_TRUE(next);
     EXPECT_THAT(Numbers(*next, Fate::kTrained), ElementsAre(4, 5, 6, 7));
     EXPECT_EQ(batches.watermark(), (TrainingWatermark{.below = 8}));
@@ -208,13 +209,13 @@ TEST(Batches, WhatIsGivenUpAndStillCountsForAdmissionDoesNotHoldTheRunUp) {
 TEST(Batches, ABatchOfNothingTellsWhatWasGivenUpWhenNothingElseIsThere) {
   Batches batches(Small(2, 2, 0), {});
   batches.Drop(0);
-  EXPECT_FALSE(batches.Cut(kStart));
+  EXPECT_FALSE(CutWith(batches, kStart));
   batches.Drop(1);
-  const auto batch = batches.Cut(kStart);
+  const auto batch = CutWith(batches, kStart);
   ASSERT_TRUE(batch);
   EXPECT_THAT(batch->trajectories, IsEmpty());
   EXPECT_THAT(Numbers(*batch, Fate::kDropped), ElementsAre(0, 1));
-  EXPECT_FALSE(batches.Cut(kStart)) << "told once";
+  EXPECT_FALSE(CutWith(batches, kStart)) << "told once";
 }
 
 TEST(Batches, WhatTheCoordinatorDoesNotCountMakesNoSmallerBatch) {
@@ -223,10 +224,10 @@ TEST(Batches, WhatTheCoordinatorDoesNotCountMakesNoSmallerBatch) {
   batches.Add(1, Episode(1));  // without a peer
   batches.Add(2, Episode(2));
   batches.Add(3, Episode(2));
+  EXPECT_FALSE(CutWith(batches, kStart));
   batches.Add(4, Episode(3));
-  EXPECT_FALSE(batches.Cut(kStart));
   batches.Add(5, Episode(3));
-  const auto batch = batches.Cut(kStart);
+  const auto batch = CutWith(batches, kStart);
   ASSERT_TRUE(batch);
   EXPECT_THAT(Numbers(*batch, Fate::kTrained), ElementsAre(2, 3, 4, 5));
 }
@@ -239,7 +240,7 @@ TEST(Batches, TheEndTakesEverythingOnce) {
   batches.Drop(4);
   EXPECT_TRUE(batches.HasAllBelow(5));
   EXPECT_FALSE(batches.HasAllBelow(6));
-  EXPECT_FALSE(batches.Cut(kStart));
+  EXPECT_FALSE(CutWith(batches, kStart));
   const auto rest = batches.CutRest(kStart);
   ASSERT_TRUE(rest);
   EXPECT_THAT(Numbers(*rest, Fate::kTrained), ElementsAre(0, 1, 2));
@@ -247,16 +248,6 @@ TEST(Batches, TheEndTakesEverythingOnce) {
   EXPECT_EQ(batches.watermark(), (TrainingWatermark{.below = 5}));
   EXPECT_TRUE(batches.HasAllBelow(5));
   EXPECT_FALSE(batches.CutRest(kStart));
-}
-
-TEST(Batches, ALongRunKeepsNothingOfGroupsThatAreDone) {
-  Batches batches(Small(2, 4, 4), {});
-  for (uint64_t seq = 0; seq < 400; ++seq) {
-    batches.Add(seq, seq % 8 == 0 ? LostEpisode(seq / 2) : Episode(seq / 2));
-    batches.Cut(kStart);
-  }
-  EXPECT_EQ(batches.watermark().below, 400 - batches.pending());
-  EXPECT_LE(batches.remembered_groups(), 4u);
 }
 
 TEST(Batches, AnEpisodeWithoutStepsIsDropped) {
@@ -276,7 +267,7 @@ TEST(Batches, CutsARecordedBatchAgainOnceAllOfItHasArrived) {
   Batches before(Small(2, 2, 1), {}), after(Small(2, 2, 1), {});
   for (uint64_t seq = 0; seq < 3; ++seq) before.Add(seq, episodes[seq]);
   before.Drop(3);
-  const auto first = before.Cut(line);
+  const auto first = CutWith(before, line);
   ASSERT_TRUE(first);
 
   for (uint64_t seq = 0; seq < 3; ++seq) after.Add(seq, episodes[seq]);
@@ -313,10 +304,10 @@ void AddRewards(Batches& batches, uint64_t seq, const std::vector<double>& rewar
 TEST(DynamicSampling, WaitsForNewGroupsInPlaceOfThoseWithEqualRewards) {
   Batches batches(Replacing(8), {});
   AddRewards(batches, 0, {1, 1, 0, 1});
-  EXPECT_FALSE(batches.Cut(kStart));
+  EXPECT_FALSE(CutWith(batches, kStart));
   EXPECT_THAT(batches.replaced(), ElementsAre(0, 1));
   AddRewards(batches, 4, {2, 1});
-  const Batch batch = batches.Cut(kStart).value_or(Batch{});
+  const Batch batch = CutWith(batches, kStart).value_or(Batch{});
   EXPECT_THAT(Numbers(batch, Fate::kTrained), ElementsAre(2, 3, 4, 5));
   EXPECT_THAT(Numbers(batch, Fate::kDropped), ElementsAre(0, 1));
   EXPECT_EQ(batch.replaced_groups, 1);
@@ -326,13 +317,13 @@ TEST(DynamicSampling, WaitsForNewGroupsInPlaceOfThoseWithEqualRewards) {
 TEST(DynamicSampling, StopsAtItsBoundAndLeavesOtherObjectivesAlone) {
   Batches bounded(Replacing(1), {});
   AddRewards(bounded, 0, {1, 1, 1, 1, 1, 1});
-  EXPECT_THAT(Numbers(bounded.Cut(kStart).value_or(Batch{}), Fate::kTrained),
+  EXPECT_THAT(Numbers(CutWith(bounded, kStart).value_or(Batch{}), Fate::kTrained),
               ElementsAre(2, 3, 4, 5));
   Algorithm ppo = Replacing(8);
   ppo.objective = Objective::kPpo;
   Batches with_critic(ppo, {});
   AddRewards(with_critic, 0, {1, 1, 1, 1});
-  EXPECT_THAT(with_critic.Cut(kStart).value_or(Batch{}).trajectories, SizeIs(4));
+  EXPECT_THAT(CutWith(with_critic, kStart).value_or(Batch{}).trajectories, SizeIs(4));
 }
 
 TEST(DynamicSampling, ComparesTheRewardsOfStepsThatWereLeftOut) {
@@ -345,7 +336,8 @@ TEST(DynamicSampling, ComparesTheRewardsOfStepsThatWereLeftOut) {
     for (const double reward : rewards[seq]) large.left_out_scores.push_back({.reward = reward});
     batches.Add(seq, std::move(large));
   }
-  EXPECT_THAT(Numbers(batches.Cut(kStart).value_or(Batch{}), Fate::kDropped), ElementsAre(0, 1));
+  EXPECT_THAT(Numbers(CutWith(batches, kStart).value_or(Batch{}), Fate::kDropped),
+              ElementsAre(0, 1));
 }
 
 // The coordinator of this test admits a group only when the run's capacity has room for it.
@@ -369,7 +361,7 @@ TEST(DynamicSampling, NeverStallsAndConsumesEachTrajectoryOnce) {
         batches.Add(published, Earning(published / 2, reward, line.current()));
         ++published;
       }
-      const auto batch = batches.Cut(line);
+      const auto batch = CutWith(batches, line);
       if (!batch) continue;
       ASSERT_THAT(batch->trajectories, SizeIs(4)) << seed;
       const auto signals = std::ranges::count_if(
@@ -399,32 +391,29 @@ TEST(DynamicSampling, KeepsAGroupInWhichOnlyACheatDiffers) {
         episode = {.left_out = Summarize(episode), .left_out_scores = ScoresOfEpisode(episode)};
       batches.Add(seq, std::move(episode));
     }
-    EXPECT_THAT(batches.Cut(kStart).value_or(Batch{}).trajectories, SizeIs(2)) << left_out;
+    EXPECT_THAT(CutWith(batches, kStart).value_or(Batch{}).trajectories, SizeIs(2)) << left_out;
   }
 }
 
-TEST(BatchesInOrder, FastGroupsWaitBehindASlowOne) {
+TEST(BatchOrder, FastGroupsOvertakeASlowOneUntilItsLastStep) {
   Batches batches(Small(2, 2, 1), {});
-  batches.Add(0, Episode(1));
-  batches.Add(1, Episode(1));
-  EXPECT_FALSE(batches.CutInOrder(kStart));
-  batches.Settle(GroupId(2), 4);
-  batches.Add(2, Episode(0));
-  EXPECT_FALSE(batches.CutInOrder(kStart)) << "a trajectory is still in the queue";
-  batches.Add(3, Episode(0));
-  EXPECT_THAT(Numbers(batches.CutInOrder(kStart).value_or(Batch{}), Fate::kTrained),
-              ElementsAre(2, 3));
+  for (uint64_t seq = 0; seq < 4; ++seq) batches.Add(seq, Episode(1 + (seq / 2)));
+  EXPECT_FALSE(batches.Cut(kStart)) << "the coordinator has reported nothing";
   EXPECT_THAT(
-      Numbers(batches.CutInOrder(TrainedLine({1, 1}, {})).value_or(Batch{}), Fate::kTrained),
+      Numbers(CutWith(batches, kStart, {{GroupId(0), 2}}, 1).value_or(Batch{}), Fate::kTrained),
       ElementsAre(0, 1));
+  const TrainedLine next({1, 1}, {});
+  EXPECT_FALSE(CutWith(batches, next, {{GroupId(0), 2}}, 1));
+  for (const uint64_t seq : {4, 5}) batches.Add(seq, Episode(0));
+  EXPECT_THAT(Numbers(CutWith(batches, next).value_or(Batch{}), Fate::kTrained), ElementsAre(4, 5));
 }
 
-TEST(BatchesInOrder, ASettledGroupNeedNotBeWholeAndItsLateEpisodesAreCountedAsStale) {
+TEST(BatchOrder, AGroupWithoutAWorkerNeedNotBeWholeAndItsLateEpisodesAreCountedAsStale) {
   Batches batches(Small(4, 2, 0), {});
   batches.Add(0, Episode(0));
   batches.Add(1, Episode(0));
-  batches.Settle(GroupId(1), 2);
-  EXPECT_THAT(batches.CutInOrder(kStart).value_or(Batch{}).trajectories, SizeIs(2));
+  EXPECT_THAT(CutWith(batches, kStart, {{GroupId(0), 2, 0, true}}).value_or(Batch{}).trajectories,
+              SizeIs(2));
 
   Trajectory late = Episode(0);
   late.task = TaskId("long");
@@ -432,8 +421,7 @@ TEST(BatchesInOrder, ASettledGroupNeedNotBeWholeAndItsLateEpisodesAreCountedAsSt
   batches.Add(3, {.task = late.task, .left_out = Summarize(late), .left_out_reply_tokens = 3000});
   batches.Add(4, Episode(1, {1, 1}));
   batches.Add(5, Episode(1, {1, 1}));
-  batches.Settle(GroupId(2), 6);
-  const Batch batch = batches.CutInOrder(TrainedLine({1, 1}, {})).value_or(Batch{});
+  const Batch batch = CutWith(batches, TrainedLine({1, 1}, {})).value_or(Batch{});
   EXPECT_THAT(batch.discards,
               ElementsAre(DiscardCount{late.task, 1, 1, 0}, DiscardCount{late.task, 4096, 1, 0}));
 }

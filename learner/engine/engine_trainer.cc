@@ -174,16 +174,16 @@ class EngineTrainer {
     updates_ = FigureIn(loaded, "updates");
     note_ = loaded.value("note", "");
     LogTransports(loaded);
-    facts_ = {loaded.value("stop_ids", std::vector<int32_t>()),
-              loaded.value("context_tokens", context),
-              settings_.conversations.empty() ? position_.first_place : 0};
+    facts_ = {
+        loaded.value("stop_ids", std::vector<int32_t>()), loaded.value("context_tokens", context),
+        settings_.conversations.empty() ? position_.place.first : 0, position_.place.inherited};
     max_gap_ = policy_.settings.contains("max_sampler_gap") ? RealOf(policy_, "max_sampler_gap")
                                                             : DefaultMaxSamplerGap(loaded);
     return {};
   }
 
-  Result<StepOutcome> Step(std::span<const Trajectory> batch,
-                           std::span<const CustomScores> scores) {
+  Result<StepOutcome> Step(std::span<const Trajectory> batch, std::span<const CustomScores> scores,
+                           const std::set<GroupId>& groups) {
     const TimePoint start = SystemClock().Now();
     LogInfo("step_started", {{"step", step_ + 1}, {"episodes", batch.size()}});
     RETURN_IF_ERROR(stale_gaps_.Check());
@@ -239,7 +239,7 @@ class EngineTrainer {
 
     StepReport report = ReportOfBatch(batch, step_);
     report.step = ++step_;
-    AdvancePlace(batch);
+    AdvancePlace(groups);
     ASSIGN_OR_RETURN(report.held_out_loss, HeldOutLoss());
     if (step_ == 1) report.note = note_;
     report.episodes += chats.conversations;
@@ -299,19 +299,18 @@ class EngineTrainer {
     return algorithm_.learning_rate == 0 && !HasCritic(algorithm_.objective);
   }
 
-  void AdvancePlace(std::span<const Trajectory> batch) {
-    for (const Trajectory& episode : batch)
-      position_.place = std::max(position_.place, episode.id.group.value() + 1);
+  void AdvancePlace(const std::set<GroupId>& groups) {
+    TaskPlace& place = position_.place;
+    place.Consume(groups, step_, static_cast<uint64_t>(algorithm_.staleness));
     if (!settings_.conversations.empty())
-      position_.place =
-          position_.first_place + static_cast<uint64_t>(ConversationsAfter(settings_, step_));
+      place.next = place.first + static_cast<uint64_t>(ConversationsAfter(settings_, step_));
   }
 
   // Returns an empty batch for a run without chat demonstrations.
   Result<ConversationBatch> NextConversations() {
     if (settings_.conversations.empty() || Frozen()) return ConversationBatch();
     json request = ConversationsRequest(settings_, step_, request_fields_);
-    request["first"] = position_.first_place + request["first"].get<uint64_t>();
+    request["first"] = position_.place.first + request["first"].get<uint64_t>();
     ASSIGN_OR_RETURN(const json reply, Call("/conversations", request));
     ConversationBatch chats = ReadConversationBatch(reply);
     no_data_reason_ = "every assistant message ends beyond policy.context_tokens";
@@ -502,7 +501,9 @@ Result<TrainerPort> MakeEngineTrainer(const RunSpec& spec, const EngineTrainerOp
   const auto trainer = std::make_shared<EngineTrainer>(spec, *model, options);
   TrainerPort port{
       .step =
-          [trainer](const Batch& batch) { return trainer->Step(batch.trajectories, batch.scores); },
+          [trainer](const Batch& batch) {
+            return trainer->Step(batch.trajectories, batch.scores, batch.groups);
+          },
       .load = [trainer](const std::string& path) { return trainer->Restore(path); },
       .save = [trainer](const std::string& path) { return trainer->Write("/save", path); },
       .publish = [trainer](const std::string& path) { return trainer->Write("/export", path); },

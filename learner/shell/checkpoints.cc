@@ -43,8 +43,10 @@ std::string ToManifest(const Checkpoint& checkpoint) {
   if (checkpoint.validation_round > 0) manifest["validation_round"] = checkpoint.validation_round;
   if (const auto& position = checkpoint.position)
     manifest["position"] = {{"data", position->data},
-                            {"first_place", position->first_place},
-                            {"place", position->place},
+                            {"first_place", position->place.first},
+                            {"inherited_places", position->place.inherited},
+                            {"place", position->place.next},
+                            {"overtaken_places", position->place.overtaken},
                             {"earlier_steps", position->earlier_steps},
                             {"anchor_run", position->anchor.run.value()},
                             {"anchor_is_best", position->anchor.best},
@@ -75,14 +77,16 @@ Checkpoint ParseManifest(const std::string& text) {
   checkpoint.size_bytes = manifest.at("weights_bytes");
   checkpoint.validation_round = manifest.value("validation_round", uint32_t{0});
   if (const auto found = manifest.find("position"); found != manifest.end())
-    checkpoint.position =
-        TrainingPosition{.data = found->at("data").get<std::string>(),
-                         .first_place = found->at("first_place").get<uint64_t>(),
-                         .place = found->at("place").get<uint64_t>(),
-                         .earlier_steps = found->at("earlier_steps").get<uint64_t>(),
-                         .anchor = {.run = RunId(found->at("anchor_run").get<uint64_t>()),
-                                    .best = found->at("anchor_is_best").get<bool>(),
-                                    .step = found->at("anchor_step").get<uint64_t>()}};
+    checkpoint.position = TrainingPosition{
+        .data = found->at("data").get<std::string>(),
+        .place = {.first = found->at("first_place").get<uint64_t>(),
+                  .inherited = found->value("inherited_places", std::vector<uint64_t>()),
+                  .next = found->at("place").get<uint64_t>(),
+                  .overtaken = found->value("overtaken_places", std::map<uint64_t, uint64_t>())},
+        .earlier_steps = found->at("earlier_steps").get<uint64_t>(),
+        .anchor = {.run = RunId(found->at("anchor_run").get<uint64_t>()),
+                   .best = found->at("anchor_is_best").get<bool>(),
+                   .step = found->at("anchor_step").get<uint64_t>()}};
   return checkpoint;
 }
 

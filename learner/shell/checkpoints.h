@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "learner/core/task_place.h"
 #include "schema/learner.h"
 
 namespace warpsmith {
@@ -35,9 +36,7 @@ struct CheckpointChoice {
 // A run needs this, beside weights and optimizer, to continue another (start_checkpoint.h).
 struct TrainingPosition {
   std::string data;  // A place is valid only in the data with this description.
-  // These count groups in the task order, or conversations: before the run, and up to now.
-  uint64_t first_place = 0;
-  uint64_t place = 0;
+  TaskPlace place = {};
   uint64_t earlier_steps = 0;  // The learning-rate schedule had made these before the run.
   CheckpointChoice anchor;     // `kl_reference: start` refers to these weights.
   bool operator==(const TrainingPosition&) const = default;

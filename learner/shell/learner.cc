@@ -215,13 +215,12 @@ Status Learner::On(const CloseRun& message) {
   return {};
 }
 
-Status Learner::On(const GroupsSettled& message) {
+Status Learner::On(OpenGroups message) {
   const auto run = runs_.find(message.run);
-  if (run != runs_.end() && run->second->intake) run->second->intake->Settle(message);
+  if (run != runs_.end() && run->second->intake)
+    run->second->intake->SetOpenGroups(std::move(message));
   return {};
 }
-
-Status Learner::On(const OpenGroups& /*message*/) { return {}; }
 
 Status Learner::On(const AckCheckpoint& message) {
   const auto run = runs_.find(message.run);
@@ -312,7 +311,6 @@ void Learner::Register() {
       .name = options_.name,
       .runs = found_,
       .directory = std::filesystem::absolute(options_.directory, ignored).string(),
-      .awaits_groups = true,
       .cluster = options_.cluster};
   // The process has checked the file at its start, so a damaged one is newer than that.
   if (registration.cluster.empty())
@@ -416,6 +414,7 @@ void Learner::Offer(Run& run, const PolicyVersion& version,
     run.announcement->stop_ids = run.facts.stop_ids;
     run.announcement->context_tokens = run.facts.context_tokens;
     run.announcement->next_group = run.facts.next_group;
+    run.announcement->consumed_groups = run.facts.consumed_groups;
   }
   weights_.Put(run.order.run, version, std::move(published));
   run.next_announcement = {};
@@ -448,7 +447,7 @@ void Learner::Advance(Run& run) {
     return Save(run, RunTrainer::When::kNow);
   if (run.AwaitsValidation()) return;
   const TrainingWatermark taken = run.intake->taken();
-  auto batch = run.intake->Cut(welcome_->settles_groups);
+  auto batch = run.intake->Cut();
   if (!batch) {
     if (run.intake->taken() != taken) run.next_taken = {};  // Groups are to be replaced.
     if (run.next_poll && clock_.Now() >= *run.next_poll) Save(run, RunTrainer::When::kIfDue);

@@ -77,8 +77,7 @@ class Learner {
   Status On(const HeartbeatReply& message);
   Status On(const TrainRun& message);
   Status On(const CloseRun& message);
-  Status On(const GroupsSettled& message);
-  Status On(const OpenGroups& message);
+  Status On(OpenGroups message);
   Status On(const AckCheckpoint& message);
   Status On(const RetryStep& message);
   Status On(const ForgetRun& message);

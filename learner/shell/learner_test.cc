@@ -312,10 +312,11 @@ TEST_F(LearnerTest, APayloadThatMakesNoSenseIsToldEvenWhereNoBatchIsFull) {
   trajectories.push_back("rubbish");
   Publish({{"", 0, "rubbish"}});
   WorkersFinishGroups(1, {1, 0});
-  trajectories.push_back(Encode(EpisodeOf(run, 100, 0, {1, 0})));
+  trajectories.push_back(Encode(EpisodeOf(run, groups++, 0, {1, 0})));
   Publish({{"", 3, trajectories.back()}});
+  TellOpenGroups();
   ASSERT_TRUE(Passes());
-  EXPECT_THAT(Consumed(), ElementsAre(0, 1, 2));
+  EXPECT_THAT(Consumed(), ElementsAre(0, 1, 2, 3));
   EXPECT_EQ(WeightsOf({1, 1}), "start\n0.0\n0.1\n");
   WorkersFinishGroups(2, {1, 1});
   ASSERT_TRUE(Passes());
@@ -508,15 +509,14 @@ TEST_F(LearnerTest, ANewProcessGoesOnUnderItsOwnIncarnationWithTheSameWeights) {
   EXPECT_EQ(WeightsOf({2, 2}), "start\n0.0\n0.1\n1.0\n1.1\n2.0\n2.1\n3.0\n3.1\n");
 }
 
-TEST_F(LearnerTest, WaitsUntilTheCoordinatorSettlesGroupsAndReportsDiscards) {
-  settles_groups = true;
+TEST_F(LearnerTest, WaitsUntilTheCoordinatorReportsTheEndOfGroupsAndReportsDiscards) {
+  reports_groups = false;
   ASSERT_TRUE(Passes());
-  EXPECT_TRUE(registered.awaits_groups);
   WorkersFinishGroups(1, {1, 7});  // of weights that do not exist
   WorkersFinishGroups(2);
   ASSERT_TRUE(Passes());
   EXPECT_FALSE(reports.contains({1, 1}));
-  Tell(GroupsSettled{run, GroupId(3), 6});
+  TellOpenGroups();
   ASSERT_TRUE(Passes());
   const std::vector<DiscardCount>& discards = reports.at({1, 1}).report.discards;
   ASSERT_EQ(discards.size(), 1U);

@@ -84,6 +84,10 @@ class LearnerProcessTest : public testing::Test {
            std::chrono::steady_clock::now() < deadline)
       std::this_thread::sleep_for(milliseconds(5));
     EXPECT_TRUE(published) << published.error().message;
+    Tell(OpenGroups{.run = run_,
+                    .next_group = GroupId(end_group),
+                    .end_seq = 2 * end_group,
+                    .number = end_group});
   }
 
   const RunId run_{1};

@@ -1,7 +1,5 @@
 #include "learner/shell/run_intake.h"
 
-#include <limits>
-
 #include "common/base/check.h"
 #include "common/model/earlier_release.h"
 #include "common/model/trajectory.h"
@@ -81,10 +79,10 @@ void RunIntake::Take(QueueVisit visit) {
 
 void RunIntake::Close(uint64_t end) {
   end_ = end;
-  batches_.Settle(GroupId(std::numeric_limits<uint64_t>::max()), end);
+  batches_.Close(end);
 }
 
-std::optional<Batch> RunIntake::Cut(bool in_order) {
+std::optional<Batch> RunIntake::Cut() {
   CHECK(!cut_, "one batch at a time");
   std::optional<Batch> batch;
   if (repeating()) {
@@ -96,7 +94,7 @@ std::optional<Batch> RunIntake::Cut(bool in_order) {
   } else if (conversation_steps_ > 0) {
     if (!drained()) batch.emplace();
   } else {
-    batch = in_order ? batches_.CutInOrder(line_) : batches_.Cut(line_);
+    batch = batches_.Cut(line_);
     if (!batch && end_ && batches_.HasAllBelow(*end_)) batch = batches_.CutRest(line_);
     Watermark taken(taken_);
     for (const uint64_t seq : batches_.replaced()) taken.Add(seq);

@@ -46,11 +46,11 @@ class RunIntake {
 
   // Everything the run will ever publish lies below `end`.
   void Close(uint64_t end);
-  void Settle(const GroupsSettled& settled) { batches_.Settle(settled.below, settled.end_seq); }
+  void SetOpenGroups(OpenGroups report) { batches_.SetOpenGroups(std::move(report)); }
 
   // Returns the next batch: first those to repeat, and at the end, when all is here, the rest. It
-  // is not called again before Trained. `in_order` needs a coordinator that settles groups.
-  std::optional<Batch> Cut(bool in_order);
+  // is not called again before Trained.
+  std::optional<Batch> Cut();
   // Records the step that trained the batch that was cut last.
   void Trained(CheckpointDurable report);
   // Records a durable checkpoint, and returns the reports of the steps that it is the first to

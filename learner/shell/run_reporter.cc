@@ -24,8 +24,8 @@ void RunReporter::SendDue(LearnerRun& run) const {
     const GroupSignals& signals = run.intake->signals();
     const bool has_news =
         run.intake->taken() != run.intake->consumed() || signals.count() != run.sent_signals;
-    if (has_news && welcome.counts_taken &&
-        send(TrajectoriesTaken{id, run.intake->taken(), signals.latest()})) {
+    if (has_news && send(TrajectoriesTaken{id, run.intake->taken(), signals.latest(),
+                                           run.intake->line().current()})) {
       run.next_taken = now + repeat;
       run.sent_signals = signals.count();
     }

@@ -24,6 +24,7 @@ struct SamplerFacts {
   std::vector<int32_t> stop_ids;
   int64_t context_tokens = 0;
   uint64_t next_group = 0;
+  std::vector<uint64_t> consumed_groups = {};
 };
 
 struct StepOutcome {

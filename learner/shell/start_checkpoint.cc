@@ -86,7 +86,7 @@ Result<TrainingPosition> PositionAfter(const Checkpoint& start, const RunSpec& s
   // Frozen runs start at the first task, so that their samples are paired with each other.
   const bool trains = spec.algorithm.learning_rate > 0 || HasCritic(spec.algorithm.objective);
   if (has_same_data && (trains || ContinuesStartRun(spec)))
-    position.first_place = position.place = start.position->place;
+    position.place = start.position->place.Successor();
   if (!ContinuesStartRun(spec)) return position;
   if (!has_same_data)
     return Fail(

@@ -25,8 +25,7 @@ class StartCheckpointTest : public testing::Test {
     return {.run = RunId(2),
             .version = {1, step},
             .position = TrainingPosition{.data = FreshPosition(StartingFromRun2("all")).data,
-                                         .first_place = 20,
-                                         .place = 20 + (2 * step),
+                                         .place = {.first = 20, .next = 20 + (2 * step)},
                                          .earlier_steps = 10,
                                          .anchor = {.run = RunId(1), .best = true}}};
   }
@@ -45,15 +44,27 @@ class StartCheckpointTest : public testing::Test {
 
 TEST_F(StartCheckpointTest, AContinuedRunKeepsThePlaceTheScheduleAndTheAnchor) {
   const TrainingPosition position = *PositionAfter(CheckpointAt(3), StartingFromRun2("all"));
-  EXPECT_EQ(position.first_place, 26U);
+  EXPECT_EQ(position.place.first, 26U);
   EXPECT_EQ(position.earlier_steps, 13U);
   EXPECT_EQ(position.anchor, (CheckpointChoice{.run = RunId(1), .best = true}));
+}
+
+TEST_F(StartCheckpointTest, AContinuedRunStartsWithTheGroupsThatWereOpenInAStoredCheckpoint) {
+  Checkpoint checkpoint = CheckpointAt(3);
+  checkpoint.position->place.overtaken = {{22, 2}, {24, 3}};
+  checkpoint.position->place.inherited = {21, 27};
+  auto folder = CheckpointFolder::Open(CheckpointFolder::PathOf(directory_.path(), RunId(2)));
+  ASSERT_TRUE(folder->Write(
+      checkpoint, [](const std::string& path) { return WriteFileAtomically(path, "weights"); }));
+  const Checkpoint stored = *CheckpointFolder::ManifestOf(folder->WeightsPath({1, 3}));
+  EXPECT_EQ(PositionAfter(stored, StartingFromRun2("all"))->place,
+            (TaskPlace{.first = 22, .inherited = {23, 25, 27}, .next = 22}));
 }
 
 TEST_F(StartCheckpointTest, ARunOnWeightsAloneKeepsOnlyThePlaceInTheSameData) {
   RunSpec spec = StartingFromRun2("weights");
   const TrainingPosition position = *PositionAfter(CheckpointAt(3), spec);
-  EXPECT_EQ(position.first_place, 26U);
+  EXPECT_EQ(position.place.first, 26U);
   EXPECT_EQ(position.earlier_steps, 0U);
   EXPECT_EQ(position.anchor, CheckpointChoice{.run = RunId(2)});
 
@@ -61,7 +72,7 @@ TEST_F(StartCheckpointTest, ARunOnWeightsAloneKeepsOnlyThePlaceInTheSameData) {
   frozen.algorithm.learning_rate = 0;
   spec.algorithm.objective = Objective::kRejection;
   for (const RunSpec& other : {frozen, spec})
-    EXPECT_EQ(PositionAfter(CheckpointAt(3), other)->first_place, 0U);
+    EXPECT_EQ(PositionAfter(CheckpointAt(3), other)->place.first, 0U);
 }
 
 TEST_F(StartCheckpointTest, RefusesToContinueOtherDataOrAnEarlierRelease) {

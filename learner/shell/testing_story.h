@@ -169,6 +169,9 @@ class LearnerStory {
       heard.push_back(message);
       if (auto* registration = std::get_if<RegisterLearner>(&message)) {
         if (!welcomed) Welcome(*registration);
+      } else if (std::holds_alternative<WeightsAnnouncement>(message)) {
+        // The learner ignores reports until it has opened the run.
+        if (!std::exchange(run_is_open, true) && reports_groups && groups > 0) TellOpenGroups();
       } else if (auto* checkpoint = std::get_if<CheckpointDurable>(&message)) {
         reports[checkpoint->version] = *checkpoint;
         if (acknowledges) Tell(AckCheckpoint{run, checkpoint->version});
@@ -182,10 +185,11 @@ class LearnerStory {
 
   void Welcome(const RegisterLearner& registration) {
     welcomed = true;
+    run_is_open = false;
     registered = registration;
     ++incarnation;
     stream = "run:1:" + std::to_string(incarnation);
-    Tell(WelcomeLearner{1, incarnation, std::chrono::seconds(2), "memory", true, settles_groups});
+    Tell(WelcomeLearner{1, incarnation, std::chrono::seconds(2), "memory"});
     const TrainingWatermark mark =
         registration.runs.empty() ? TrainingWatermark{} : registration.runs[0].watermark;
     const std::set<uint64_t> above(mark.exceptions.begin(), mark.exceptions.end());
@@ -195,6 +199,11 @@ class LearnerStory {
     Publish(again);
     if (run_is_live) Tell(TrainRun{run, spec, stream});
     if (closed) Tell(CloseRun{run, trajectories.size()});
+  }
+
+  void TellOpenGroups(std::vector<OpenGroup> open = {}) {
+    Tell(OpenGroups{run, std::move(open), GroupId(groups), trajectories.size(),
+                    static_cast<uint32_t>(spec.algorithm.staleness), 1, ++group_reports});
   }
 
   void Tell(CoordinatorToLearner message) { network->to_learner.push_back(std::move(message)); }
@@ -220,6 +229,7 @@ class LearnerStory {
       }
     }
     Publish(batch);
+    if (reports_groups) TellOpenGroups();
   }
   void Publish(const std::vector<QueuedTrajectory>& batch) {
     (void)MemoryQueue(broker).Publish(stream, batch);
@@ -270,8 +280,10 @@ class LearnerStory {
   bool coordinator_is_there = true;
   bool run_is_live = true;
   bool welcomed = false;
+  bool run_is_open = false;
   bool closed = false;
-  bool settles_groups = false;
+  bool reports_groups = true;
+  uint64_t group_reports = 0;
   uint64_t incarnation = 0;
   uint64_t groups = 0;
   std::string stream;

@@ -26,7 +26,7 @@ void Invariants::Admitted(const Coordinator& core, const TrainingRun& run) {
   LiveGroups live;
   for (JobId job : core.jobs().OfRun(run.id())) ++live[core.jobs().Find(job)->episode()->id.group];
   const int64_t ahead =
-      Missing(core, run.id()) + run.ledger.Usable(run.line, algorithm.staleness, live);
+      Missing(core, run.id()) + run.ledger.Usable(run.line, algorithm.staleness, live).all;
   // One above: the smallest group is of two.
   Check(ahead <= (int64_t{algorithm.staleness} + 1) * algorithm.batch_episodes + 1,
         "no episode is admitted that would be too old when its batch is cut");
@@ -184,10 +184,10 @@ void Invariants::Promised(const Coordinator& core, const Effect& effect) {
     if (const auto* close = std::get_if<CloseRun>(&send->message))
       Check(disk_.image.Stream(close->run, 0, close->end_seq + 1).size() == close->end_seq,
             "a run is closed at the end of its stream");
-    if (const auto* settled = std::get_if<GroupsSettled>(&send->message))
-      Check(durable.ended_runs.contains(settled->run) ||
-                disk_.image.LedgerOf(settled->run).size() >= settled->end_seq,
-            "groups are settled only when their trajectories are durable");
+    if (const auto* groups = std::get_if<OpenGroups>(&send->message))
+      Check(durable.ended_runs.contains(groups->run) ||
+                disk_.image.LedgerOf(groups->run).size() >= groups->end_seq,
+            "the end of a group is reported only when its trajectories are durable");
     if (const auto* welcome = std::get_if<WelcomeLearner>(&send->message))
       Check(durable.incarnations.contains(welcome->incarnation),
             "an incarnation is durable before its learner hears of it");

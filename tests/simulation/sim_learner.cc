@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <limits>
 
 namespace warpsmith::sim {
 
@@ -47,6 +46,7 @@ void SimLearner::Crash(bool lose_newest_checkpoints) {
     if (before == disk.versions.end()) continue;
     disk.newest = before->first;
     disk.published = {};
+    disk.lost_steps = true;
     disk.versions.erase(std::next(before), disk.versions.end());
   }
 }
@@ -88,7 +88,6 @@ void SimLearner::Turn() {
 void SimLearner::Register() {
   RegisterLearner message;
   message.name = peer_;
-  message.awaits_groups = world_.awaits_groups;
   for (const auto& [id, disk] : disk_) {
     const CheckpointDurable& saved = disk.versions.at(disk.newest).report;
     const auto repeats = Repeats(disk);
@@ -165,12 +164,12 @@ void SimLearner::On(const CloseRun& message) {
   const auto run = open_.find(message.run);
   if (run == open_.end()) return;
   run->second.end = message.end_seq;
-  run->second.batches->Settle(GroupId(std::numeric_limits<uint64_t>::max()), message.end_seq);
+  run->second.batches->Close(message.end_seq);
 }
 
-void SimLearner::On(const GroupsSettled& message) {
+void SimLearner::On(const OpenGroups& message) {
   const auto run = open_.find(message.run);
-  if (run != open_.end()) run->second.batches->Settle(message.below, message.end_seq);
+  if (run != open_.end()) run->second.batches->SetOpenGroups(message);
 }
 
 void SimLearner::On(const AckCheckpoint& message) {
@@ -184,8 +183,7 @@ void SimLearner::On(const AckCheckpoint& message) {
 
 std::optional<Batch> SimLearner::Cut(Open& run) const {
   if (!run.repeats.empty()) return run.batches->CutAgain(run.repeats.front().consumed);
-  auto batch =
-      world_.awaits_groups ? run.batches->CutInOrder(run.line) : run.batches->Cut(run.line);
+  auto batch = run.batches->Cut(run.line);
   if (!batch && run.end && run.batches->HasAllBelow(*run.end))
     batch = run.batches->CutRest(run.line);
   return batch;
@@ -234,7 +232,9 @@ void SimLearner::SayWhatIsDue(RunId id, Open& run) {
   disk.published = run.line.current();
   Say(WeightsAnnouncement{id, disk.published, peer_, 100, 10, "hash"});
   if (!run.unsaved.empty())
-    Say(TrajectoriesTaken{id, disk.versions.at(disk.published).report.watermark});
+    Say(TrajectoriesTaken{.run = id,
+                          .watermark = disk.versions.at(disk.published).report.watermark,
+                          .version = disk.published});
   for (const auto& [version, report] : run.reports) {
     if (version > disk.newest)
       world_.invariants.Broken("step " + ToString(version) +

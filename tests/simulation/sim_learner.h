@@ -33,7 +33,6 @@ struct LearnerWorld {
   const bool& redis_away;
   std::function<void(const std::string& peer, LearnerMessage)> send;
   const Durable& durable;  // the coordinator's
-  bool awaits_groups = true;
 };
 
 class SimLearner {
@@ -51,6 +50,7 @@ class SimLearner {
     PolicyVersion newest;     // checkpoint
     PolicyVersion published;  // It is reset when the disk loses data.
     bool said_trained = false;
+    bool lost_steps = false;  // A crash has destroyed a checkpoint.
     uint32_t best_round = 0;
   };
 
@@ -102,8 +102,7 @@ class SimLearner {
   void On(const Unrecognized&) {}
   void On(const TrainRun& message);
   void On(const CloseRun& message);
-  void On(const GroupsSettled& message);
-  void On(const OpenGroups& /*message*/) {}
+  void On(const OpenGroups& message);
   void On(const RetryStep& /*message*/) {}  // This learner calls no reward function.
   void On(const ClusterFacts& /*message*/) {}
   void On(const AckCheckpoint& message);

@@ -52,7 +52,6 @@ struct SimulationOptions {
   bool a_device_hangs = false;  // of one worker: it answers nothing, ever
   bool poison = false;  // a candidate of each list ends the worker that judges it, also once healed
   std::optional<MixedLengths> mixed_lengths;
-  bool learner_awaits_groups = true;             // A learner of release 0.6 does not.
   Duration chaos = std::chrono::seconds(60);     // simulated
   Duration patience = std::chrono::minutes(20);  // simulated, after the faults have healed
 };
@@ -69,10 +68,11 @@ struct SimulationResult {
   uint64_t events = 0;
   uint64_t faults = 0;
   uint64_t trajectories = 0;
-  uint64_t leases_lost = 0;  // whose workers had told of no progress
-  uint64_t quarantined = 0;  // candidates
-  uint64_t innocent = 0;     // ... of them that are not poisonous
-  uint64_t handed_back = 0;  // jobs, by workers that left
+  uint64_t leases_lost = 0;        // whose workers had told of no progress
+  uint64_t quarantined = 0;        // candidates
+  uint64_t innocent = 0;           // ... of them that are not poisonous
+  uint64_t handed_back = 0;        // jobs, by workers that left
+  uint64_t overtaking_groups = 0;  // These were trained before an earlier group.
   double simulated_s = 0;
   std::map<std::string, TaskEpisodes> training;  // It covers the complete runs that learn, by task.
 };

@@ -44,14 +44,13 @@ TEST(Simulation, WithoutFaultsEverythingEndsSoonAfterItsStart) {
   EXPECT_LT(result.simulated_s, 240);  // with an operator who caps and pauses
 }
 
-SimulationResult PlayMixedLengths(int staleness, bool learner_awaits_groups) {
+SimulationResult PlayMixedLengths(int staleness) {
   SimulationOptions options;
   options.faults = kNoFaults;
   options.network.loss = options.network.slow = 0;
   options.network.delay_high = options.network.delay_low + std::chrono::nanoseconds(1);
   options.network.queue = 1000;
   options.mixed_lengths = MixedLengths{.staleness = staleness};
-  options.learner_awaits_groups = learner_awaits_groups;
   options.chaos = {};
   options.patience = std::chrono::hours(4);
   SimulationResult result = Simulate(options);
@@ -59,15 +58,15 @@ SimulationResult PlayMixedLengths(int staleness, bool learner_awaits_groups) {
   int64_t trained = 0;
   for (const auto& [task, episodes] : result.training) trained += episodes.trained;
   const TaskEpisodes slow = result.training[kSlowTask];
-  fmt::print("staleness {}, {}: {} of {} slow episodes and {} in all trained in {:.0f} s\n",
-             staleness, learner_awaits_groups ? "in order" : "by arrival", slow.trained,
-             slow.started, trained, result.simulated_s);
+  fmt::print("staleness {}: {} of {} slow episodes and {} in all trained in {:.0f} s\n", staleness,
+             slow.trained, slow.started, trained, result.simulated_s);
   return result;
 }
 
 TEST(Simulation, EveryTaskKeepsItsShareWhenEpisodeLengthsDifferAHundredfold) {
   for (const int staleness : {1, 4}) {
-    const SimulationResult result = PlayMixedLengths(staleness, true);
+    const SimulationResult result = PlayMixedLengths(staleness);
+    EXPECT_GT(result.overtaking_groups, 0U);
     ASSERT_EQ(result.training.size(), 3u);
     double started = 0, trained = 0;
     for (const auto& [task, episodes] : result.training) {
@@ -80,11 +79,6 @@ TEST(Simulation, EveryTaskKeepsItsShareWhenEpisodeLengthsDifferAHundredfold) {
       EXPECT_EQ(episodes.stale, 0) << task;
     }
   }
-}
-
-TEST(Simulation, ALearnerThatAwaitsNoGroupsDiscardsSlowEpisodesButEndsItsRun) {
-  for (const int staleness : {1, 4})
-    EXPECT_GT(PlayMixedLengths(staleness, false).training[kSlowTask].stale, 0);
 }
 
 void CostsNoAttempt(Duration SimulationOptions::*what, Duration takes) {

@@ -21,17 +21,22 @@ void World::CheckTrainingOrder(RunId run, const std::vector<LedgerEntry>& ledger
     task.stale += entry.fate == Fate::kStale;
     if (entry.fate == Fate::kTrained) steps_of_group[entry.group].push_back(entry.by.step);
   }
-  if (!options_.learner_awaits_groups) return;
+  const auto fail = [&](GroupId group, const std::string& what) {
+    const std::string number = std::to_string(group.value());
+    if (!unawaited_groups_.contains({std::to_string(run.value()), number}))
+      invariants_.Broken("run " + std::to_string(run.value()) + ": group " + number + what);
+  };
   uint64_t last_step = 0;
   for (const auto& [group, steps] : steps_of_group) {
-    const std::string number = std::to_string(group.value());
-    if (unawaited_groups_.contains({std::to_string(run.value()), number})) continue;
     const auto [first, last] = std::ranges::minmax(steps);
-    if (first < last_step || first != last)
-      invariants_.Broken("run " + std::to_string(run.value()) + ": group " + number +
-                         " overtook an earlier group, or was trained before it had ended");
-    last_step = last;
+    if (first != last) fail(group, " was trained before it had ended");
+    result_.overtaking_groups += first < last_step;
+    last_step = std::max(last_step, last);
   }
+  // Only the loss of a checkpoint takes away weights that episodes were sampled from.
+  if (learner_.disk().at(run).lost_steps) return;
+  for (const LedgerEntry& entry : ledger)
+    if (entry.fate == Fate::kStale) fail(entry.group, " had a worker, and was discarded as stale");
 }
 
 void World::CheckTraining() {

@@ -45,8 +45,7 @@ World::World(SimulationOptions options)
                          ToCoordinator(LearnerSaid{peer, message});
                        });
                      },
-                     disk_.durable,
-                     options.learner_awaits_groups},
+                     disk_.durable},
       learner_(learner_world_) {
   settings_.heartbeat = milliseconds(500);
   settings_.torpid = milliseconds(1500);

@@ -1,0 +1,15 @@
+// The limits on how far sampling runs ahead of training (docs/training.md#staleness).
+#pragma once
+
+#include <cstdint>
+
+namespace warpsmith {
+
+// The limit of a run file without `staleness` never exceeds this. AReaL (Fu et al., 2025) reports
+// that the decoupled PPO loss starts to lose accuracy at 16.
+constexpr int32_t kMaxAdaptiveStaleness = 16;
+
+// No group starts while so many batches have finished: one in training, and one that waits.
+constexpr int32_t kMaxFinishedBatches = 2;
+
+}  // namespace warpsmith

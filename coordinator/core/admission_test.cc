@@ -1,0 +1,131 @@
+#include "coordinator/core/admission.h"
+
+#include <gmock/gmock.h>
+
+#include "coordinator/core/testing_story.h"
+
+namespace warpsmith {
+namespace {
+
+RunSpec AdaptiveSpec(int32_t batch_episodes) {
+  RunSpec spec = GrammarSpec();  // It has groups of 4.
+  spec.policy = "trained_llm";
+  spec.policy_settings = {{"model", "coder"}};
+  spec.budget_evaluations = 1'000'000;
+  spec.algorithm.batch_episodes = batch_episodes;
+  spec.algorithm.staleness = 16;
+  spec.algorithm.adapts_staleness = true;
+  return spec;
+}
+
+TEST(StalenessLimit, FollowsTheEpisodesInFlightPerBatch) {
+  const ClusterRoom room{.requests = 256};
+  EXPECT_EQ(StalenessLimit(AdaptiveSpec(64), std::nullopt, 0), 1);
+  EXPECT_EQ(StalenessLimit(AdaptiveSpec(64), room, 0), 16);
+  EXPECT_EQ(StalenessLimit(AdaptiveSpec(8), room, 0), 16);
+  EXPECT_EQ(StalenessLimit(AdaptiveSpec(256), room, 0), 4);
+  EXPECT_EQ(StalenessLimit(AdaptiveSpec(256), room, 64), 5);
+  EXPECT_EQ(StalenessLimit(AdaptiveSpec(4096), room, 0), 1);
+}
+
+TEST(StalenessLimit, IsAtMostAQuarterOfAShortRunsSteps) {
+  RunSpec spec = AdaptiveSpec(64);
+  spec.budget_evaluations = int64_t{12} * 64 * spec.algorithm.turns;
+  EXPECT_EQ(StalenessLimit(spec, ClusterRoom{.requests = 256}, 0), 3);
+  spec.budget_evaluations = 1;
+  EXPECT_EQ(StalenessLimit(spec, ClusterRoom{.requests = 256}, 0), 1);
+}
+
+TEST(StalenessLimit, AnExplicitOneNeverChanges) {
+  RunSpec spec = AdaptiveSpec(64);
+  spec.algorithm.adapts_staleness = false;
+  for (const int32_t staleness : {0, 2, 100}) {
+    spec.algorithm.staleness = staleness;
+    EXPECT_EQ(StalenessLimit(spec, ClusterRoom{.requests = 256}, 0), staleness);
+  }
+}
+
+// The worker has 8 ordinary credits, and the run has batches of 8.
+class AdmissionTest : public CoordinatorTest {
+ protected:
+  static constexpr PolicyVersion kFirst{1, 0};
+
+  void Begin(uint32_t sampling_credits) {
+    LearnerJoins("lena");
+    Says(kAnna, RegisterWorker{.devices = {{.kind = DeviceKind::kHost}},
+                               .policies = {"trained_llm"},
+                               .credits = 8,
+                               .sampling_credits = sampling_credits});
+    run_ = Submit(AdaptiveSpec(8));
+    LearnerSays("lena", Weights(run_, kFirst));
+    Says(kAnna, WeightsInUse{run_, kFirst});
+  }
+  size_t Started() {
+    for (AssignJob& job : Heard<AssignJob>(kAnna)) jobs_.push_back(std::move(job));
+    return jobs_.size();
+  }
+  void ServersHold(uint32_t room) { Says(kAnna, ServerLoad{.model = "coder", .room = room}); }
+  void Replies(size_t job) {
+    StepsDone steps = Turns(jobs_.at(job), 1, kFirst);
+    steps.steps.resize(1);
+    Says(kAnna, std::move(steps));
+  }
+  [[nodiscard]] AdmissionLimit Limit() const { return core->runs().at(run_).limit(); }
+
+  RunId run_;
+  std::vector<AssignJob> jobs_;
+};
+
+TEST_F(AdmissionTest, EpisodesFillTheServersBeyondTheWorkersOrdinaryCredits) {
+  Begin(1024);
+  EXPECT_EQ(Started(), 8U);
+  ServersHold(32);
+  EXPECT_EQ(Started(), 32U);
+  EXPECT_EQ(Limit(), AdmissionLimit::kServersFull);
+  ServersHold(48);
+  EXPECT_EQ(Started(), 48U);
+}
+
+TEST_F(AdmissionTest, AnExplicitCapacityStaysAHardLimit) {
+  Begin(0);
+  ServersHold(32);
+  EXPECT_EQ(Started(), 8U);
+  EXPECT_EQ(Limit(), AdmissionLimit::kNone);
+}
+
+TEST_F(AdmissionTest, EpisodesAtTheEvaluatorsLeaveRoomInTheServersUntilTheyQueueUp) {
+  Begin(1024);
+  ServersHold(32);
+  ASSERT_EQ(Started(), 32U);
+  for (size_t job = 0; job < 8; ++job) Replies(job);
+  EXPECT_EQ(Started(), 40U);
+  for (size_t job = 8; job < 16; ++job) Replies(job);
+  EXPECT_EQ(Started(), 40U);
+  EXPECT_EQ(Limit(), AdmissionLimit::kEvaluatorsBehind);
+}
+
+TEST_F(AdmissionTest, SamplingStopsWhileAWholeBatchWaitsForTheTrainer) {
+  Begin(1024);
+  ServersHold(32);
+  for (size_t job = 0; job < Started(); ++job) Finishes(kAnna, jobs_[job], kFirst);
+  EXPECT_EQ(Started(), 48U) << "two finished batches, and the episodes that were in flight";
+  EXPECT_EQ(Limit(), AdmissionLimit::kBatchesWaiting);
+  LearnerSays("lena", TrajectoriesTaken{run_, {.below = 40}});
+  EXPECT_EQ(Started(), 80U);
+}
+
+TEST_F(AdmissionTest, RunsThatShareAModelDivideItsServers) {
+  Begin(1024);
+  for (const char* key : {"b", "c", "d"}) {
+    const RunId other = Submit(AdaptiveSpec(8), key);
+    LearnerSays("lena", Weights(other, kFirst));
+    Says(kAnna, WeightsInUse{other, kFirst});
+  }
+  ServersHold(8);
+  Pass(seconds(2));
+  ServersHold(32);
+  EXPECT_EQ(Started(), 64U);
+}
+
+}  // namespace
+}  // namespace warpsmith
