@@ -100,6 +100,11 @@ if(WARPSMITH_TORCH)
                    --only warpsmith --bin $<TARGET_FILE_DIR:warpsmith>)
   set_tests_properties(benchmark.throughput PROPERTIES
     LABELS "benchmark,integration" TIMEOUT 600 ENVIRONMENT "WARPSMITH_VENV=${WARPSMITH_VENV}")
+  add_test(NAME benchmark.throughput_advice
+           COMMAND ${WARPSMITH_VENV}/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/throughput/advice
+                   --bin $<TARGET_FILE_DIR:warpsmith>)
+  set_tests_properties(benchmark.throughput_advice PROPERTIES
+    LABELS "benchmark,full" TIMEOUT 3600 ENVIRONMENT "WARPSMITH_VENV=${WARPSMITH_VENV}")
 endif()
 
 warpsmith_program(weights_transfer

@@ -18,6 +18,7 @@
 #include "coordinator/core/shares.h"
 #include "coordinator/core/submission_room.h"
 #include "coordinator/core/submissions.h"
+#include "coordinator/core/throughput_monitor.h"
 #include "coordinator/core/vacancies.h"
 #include "coordinator/core/workers.h"
 
@@ -51,6 +52,7 @@ struct ClusterState {
   Submissions submissions;
   SubmissionRoom room;
   GpuTime gpu_time;
+  ThroughputMonitor throughput;
   std::map<RunId, TrainingRun> runs;
   std::map<RunId, TrainingRun*> live;  // These point into `runs`.
   std::set<RunId> ending;              // These runs have ended, but their end is not durable yet.

@@ -151,6 +151,7 @@ Effects Coordinator::Step(TimePoint now, Event event) { return Step(now, std::sp
 Effects Coordinator::Step(TimePoint now, std::span<Event> events) {
   CoreParts& parts = *parts_;
   parts.state.now = now;
+  parts.state.throughput.Sample(parts.state);
   parts.outbox.Reserve(2 * events.size());  // they are large, and most events bring one or two
   for (Event& event : events) std::visit(EventRouter{parts, now}, event);
   parts.fleet.CloseDevices(now);

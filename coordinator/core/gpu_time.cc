@@ -2,16 +2,15 @@
 
 #include <algorithm>
 
+#include "common/model/device_time.h"
+
 namespace warpsmith {
 
 void GpuTime::Count(const std::string& tenant, const Evaluation& evaluation) {
-  constexpr double kLongestStageMs = 86'400'000;  // A larger figure, or NaN, is a worker's error.
-  if (evaluation.device.kind != DeviceKind::kCuda) return;
-  for (const StageTime& stage : evaluation.stages) {
-    if (stage.stage == Stage::kCompile || !(stage.ms > 0) || stage.ms > kLongestStageMs) continue;
-    seconds_[tenant] += stage.ms / 1000;
-    changed_.insert(tenant);
-  }
+  const double seconds = DeviceSecondsOf(evaluation);
+  if (evaluation.device.kind != DeviceKind::kCuda || seconds == 0) return;
+  seconds_[tenant] += seconds;
+  changed_.insert(tenant);
 }
 
 std::vector<GpuTimeCounted> GpuTime::TakeChanges() {

@@ -168,10 +168,9 @@ void LearnerHandler::OnRegisterLearner(TimePoint now, const std::string& peer,
     outbox_.Say("learner_registered",
                 {{"peer", peer}, {"incarnation", std::to_string(registered.incarnation)}});
   }
-  outbox_.Durably(SendLearner{
-      peer,
-      WelcomeLearner{state_.epoch, state_.learner.IncarnationOf(peer), state_.settings.heartbeat,
-                     state_.settings.redis, state_.cluster, state_.lost.learner}});
+  outbox_.Durably(SendLearner{peer, WelcomeLearner{state_.epoch, state_.learner.IncarnationOf(peer),
+                                                   state_.settings.heartbeat, state_.settings.redis,
+                                                   state_.cluster, state_.lost.learner}});
   for (const LearnerRunState& state : message.runs) {
     const TrainingRun* run = state_.FindRun(state.run);
     if (run == nullptr || !run->live()) outbox_.Durably(SendLearner{peer, ForgetRun{state.run}});
@@ -273,6 +272,7 @@ void LearnerHandler::OnLearner(TimePoint now, WeightsAnnouncement& message) {
   const bool newer = !talk.weights || message.version > talk.weights->version;
   talk.weights = message;
   if (newer) talk.waits.clear();
+  if (newer) state_.throughput.OnWeights(state_, *run, message.version);
   if (run->StartAtGroup(message.next_group, message.consumed_groups)) outbox_.Put(run->Change());
   run->line.Advance(message.version);
   state_.jobs.Touch(message.run);
@@ -313,7 +313,9 @@ void LearnerHandler::OnLearner(TimePoint now, CheckpointDurable& message) {
   const bool has_discards = !marks.empty() && !message.report.discards.empty();
   if (has_discards) run->CountDiscards(message.report);
   const bool lacks_gradient = run->CountMissingGradient(message.report, !marks.empty());
-  if (run->CountStep(message.report) || has_discards || lacks_gradient) outbox_.Put(run->Change());
+  const bool measured = state_.throughput.OnReport(*run, message);
+  if (run->CountStep(message.report) || has_discards || lacks_gradient || measured)
+    outbox_.Put(run->Change());
   outbox_.Put(CheckpointRecorded{std::move(message)});
   for (const auto& mark : marks) outbox_.Put(mark);
   outbox_.Durably(TrimStream{id, below});

@@ -94,6 +94,7 @@ std::optional<AckSteps> ResultHandler::Take(TimePoint now, Worker& worker, Steps
                          ? "task " + plan.task.value() + ": " + why
                          : why;
       }
+    if (!validates) state_.throughput.CountTokens(plan.id.run, steps);
     const size_t bytes = WeightOf(steps);
     StepsAccepted accepted{job->id, plan.id, plan.task, before, std::move(steps)};
     if (TrainingRun& run = state_.runs.at(plan.id.run); validates) {

@@ -373,6 +373,7 @@ RunStatus TrainingRun::Status() const {
   status.cut_off_replies = changed_.cut_off_replies;
   status.discards = changed_.discards;
   status.steps_without_gradient = changed_.steps_without_gradient;
+  status.throughput = changed_.throughput;
   status.validation = validation.Status();
   if (changed_.supervised.step > 0) status.supervised = changed_.supervised;
   return status;

@@ -119,6 +119,10 @@ class TrainingRun {
   // Counts the step if it had no gradient, and returns whether it did so. `consumes_anew` is true
   // if the report gave an episode its fate, so that it cannot be a retransmission.
   bool CountMissingGradient(const StepReport& report, bool consumes_anew);
+  [[nodiscard]] const std::optional<RunThroughput>& throughput() const {
+    return changed_.throughput;
+  }
+  void SetThroughput(RunThroughput measured) { changed_.throughput = std::move(measured); }
   // Returns the name of the language model that the run trains, or "".
   [[nodiscard]] const std::string& trained_model() const { return trained_model_; }
   // Returns nothing until a worker has reported the servers of that model.

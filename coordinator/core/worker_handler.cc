@@ -149,6 +149,7 @@ std::optional<HeldLease> WorkerHandler::Adopt(TimePoint now, const WorkerId& id,
 
 void WorkerHandler::OnWorker(TimePoint now, Worker& worker, Heartbeat& message) {
   worker.ToldOf(std::move(message.gpus));
+  state_.throughput.CountDeviceTime(message.device_time);
   fleet_.CordonFaultyGpus(now, worker);
   outbox_.Emit(SendWorker{worker.id, HeartbeatReply{state_.epoch}});
   fleet_.TellToLeave(worker);

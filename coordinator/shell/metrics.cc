@@ -19,6 +19,20 @@ std::string SuiteOf(const JobAdded& job) {
 
 double Seconds(Duration time) { return std::chrono::duration<double>(time).count(); }
 
+void AddRunThroughput(const std::string& run, const RunThroughput& measured, MetricSheet& sheet) {
+  sheet.Add("warpsmith_run_episodes_per_second", measured.episodes_per_s, {{"run", run}});
+  sheet.Add("warpsmith_run_tokens_per_second", measured.tokens_per_s, {{"run", run}});
+  constexpr std::string_view kBusyRatio = "warpsmith_run_busy_ratio";
+  if (measured.servers_busy)
+    sheet.Add(kBusyRatio, *measured.servers_busy, {{"run", run}, {"role", "model_servers"}});
+  sheet.Add(kBusyRatio, measured.evaluators_busy, {{"run", run}, {"role", "evaluators"}});
+  sheet.Add(kBusyRatio, measured.trainer_busy, {{"run", run}, {"role", "trainer"}});
+  sheet.Add("warpsmith_run_mean_staleness_steps", measured.mean_staleness, {{"run", run}});
+  sheet.Add("warpsmith_run_max_staleness_steps", measured.max_staleness, {{"run", run}});
+  sheet.Add("warpsmith_run_bottleneck", 1,
+            {{"run", run}, {"cause", ToString(measured.bottleneck)}, {"advice", measured.advice}});
+}
+
 void TellRuns(const Coordinator& core, MetricSheet& sheet) {
   size_t told = 0;
   for (const auto& [id, run] : std::views::reverse(core.runs())) {
@@ -35,6 +49,7 @@ void TellRuns(const Coordinator& core, MetricSheet& sheet) {
     sheet.Add("warpsmith_run_info", 1, {{"run", name}, {"tenant", TenantOf(status.claim)}});
     sheet.Add("warpsmith_run_best_speedup", status.best_speedup, {{"run", name}});
     if (!run.learns()) continue;
+    if (status.throughput) AddRunThroughput(name, *status.throughput, sheet);
     uint64_t oldest = status.version.step;
     for (const auto& [worker_id, worker] : core.workers().all())
       if (const auto used = worker.in_use.find(id); used != worker.in_use.end())

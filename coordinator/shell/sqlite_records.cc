@@ -32,14 +32,17 @@ Status Write(Database& db, const RunAdded& record) {
       record.run.value(), record.key, record.spec.name, record.started_at_ms, record.owner);
 }
 
-// Returns the column `supervised`, which also holds any run's discards and steps without a
-// gradient.
+// Returns the column `supervised`, which also holds any run's discards, throughput and steps
+// without a gradient.
 std::string TrainingProgressJson(const RunChanged& record) {
   const bool lacked_gradient = record.steps_without_gradient.count > 0;
-  if (record.supervised.step == 0 && record.discards.empty() && !lacked_gradient) return "";
+  if (record.supervised.step == 0 && record.discards.empty() && !lacked_gradient &&
+      !record.throughput)
+    return "";
   Json progress = ToJson(record.supervised);
   if (!record.discards.empty()) progress["discards"] = ToJson(record.discards);
   if (lacked_gradient) progress["steps_without_gradient"] = ToJson(record.steps_without_gradient);
+  if (record.throughput) progress["throughput"] = ToJson(*record.throughput);
   return JsonLine(progress);
 }
 

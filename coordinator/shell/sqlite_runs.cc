@@ -238,6 +238,9 @@ Status ReadRuns(Database& db, Snapshot& snapshot) {
         }
         if (progress.contains("steps_without_gradient"))
           (void)FromJson(progress["steps_without_gradient"], run.changed.steps_without_gradient);
+        if (RunThroughput throughput;
+            progress.contains("throughput") && FromJson(progress["throughput"], throughput))
+          run.changed.throughput = std::move(throughput);
         (void)FromJson(progress, run.changed.supervised);
         snapshot.runs.push_back(std::move(run));
         return {};

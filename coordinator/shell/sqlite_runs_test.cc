@@ -149,6 +149,17 @@ TEST_F(StoredRunsTest, ARunsDiscardsSurviveARestart) {
   StartAgreesWithTheModel();
 }
 
+TEST_F(StoredRunsTest, ARunsThroughputSurvivesARestart) {
+  PutRun(kFirst, 1);
+  Write({RunChanged{.run = kFirst,
+                    .supervised = {.step = 3},
+                    .throughput = RunThroughput{.steps = 3,
+                                                .servers_busy = 1.0 / 3,
+                                                .bottleneck = Bottleneck::kBatchSize,
+                                                .advice = "raise it"}}});
+  StartAgreesWithTheModel();
+}
+
 TEST_F(StoredRunsTest, ARunsStepsWithoutAGradientSurviveARestart) {
   PutRun(kFirst, 1);
   Write({RunChanged{.run = kFirst, .steps_without_gradient = {2, 7, "all advantages are zero"}}});

@@ -113,7 +113,7 @@ export function Search({ label, onChange, children }: { label: string; onChange:
 }
 
 // What stands between backticks is to be typed.
-const withCode = (text: string) => text.split("`").map((part, i) => (i % 2 ? <code key={i}>{part}</code> : part));
+export const withCode = (text: string) => text.split("`").map((part, i) => (i % 2 ? <code key={i}>{part}</code> : part));
 
 const kTroubles = 20; // that are told at once
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import type { StepReport } from "./records";
+import type { RunThroughput, StepReport } from "./records";
 import { alignSteps, currentLineage, kMetrics, seriesOf, smooth } from "./training";
 
 const report = (step: number, more: Partial<StepReport> = {}) => ({ step, ...more }) as StepReport;
@@ -35,6 +35,12 @@ test("a missing measurement is a gap", () => {
 test("throughput is tokens per second of the step", () => {
   assert.deepEqual(series("Training throughput", { tokens: 100, seconds: 4 }), [25]);
   assert.equal(series("Training throughput", { tokens: 100, seconds: 0 }), undefined);
+});
+
+test("a busy share is a percentage, and a run without model servers has none for them", () => {
+  const throughput = { servers_busy: null, trainer_busy: 0.25 } as RunThroughput;
+  assert.deepEqual(series("Trainer busy", { throughput: null }, { throughput }), [null, 25]);
+  assert.equal(series("Model servers busy", { throughput }), undefined);
 });
 
 test("smoothing is unbiased at the start and keeps gaps", () => {

@@ -35,6 +35,7 @@ export const kOptimizerMetrics: Metric[] = [
   { title: "Entropy", unit: "nats per token", read: (report) => report.entropy, format: compact },
   { title: "Reply length", unit: "mean tokens", read: (report) => report.mean_reply_tokens, format: compact, optional: true },
   { title: "Staleness", unit: "mean steps", read: (report) => report.mean_staleness, format: compact },
+  { title: "Largest staleness", unit: "steps", read: (report) => report.max_staleness, format: compact, optional: true },
   { title: "Gradient norm", unit: "before clipping", read: (report) => report.gradient_norm, format: compact, optional: true },
   { title: "Sampler gap", unit: "mean |Δ log-probability|", read: (report) => report.sampler_gap, format: compact, optional: true },
   // A healthy clip fraction is a few percent, which a full axis would hide.
@@ -44,7 +45,19 @@ export const kOptimizerMetrics: Metric[] = [
   { title: "Explained variance", unit: "critic", read: (report) => report.explained_variance, format: compact, axis: { bounds: [-Infinity, 1] }, optional: true },
 ];
 
-export const kMetrics = [...kKernelMetrics, ...kOptimizerMetrics];
+// The coordinator measures these over the 10 steps that end with the report's.
+const busyShare = (title: string, share: "servers_busy" | "evaluators_busy" | "trainer_busy"): Metric =>
+  ({ title, unit: "% of capacity", read: (report) => inPercent(report.throughput?.[share] ?? null), ...asPercentage });
+
+const kThroughputMetrics: Metric[] = [
+  { title: "Finished episodes", unit: "per second", read: (report) => report.throughput?.episodes_per_s, format: compact },
+  { title: "Sampled tokens", unit: "per second", read: (report) => report.throughput?.tokens_per_s, format: compact, optional: true },
+  busyShare("Model servers busy", "servers_busy"),
+  busyShare("Evaluators busy", "evaluators_busy"),
+  busyShare("Trainer busy", "trainer_busy"),
+];
+
+export const kMetrics = [...kKernelMetrics, ...kOptimizerMetrics, ...kThroughputMetrics];
 
 // Returns the reports that led to the newest weights. A restarted learner repeats step numbers, and each repeated step
 // replaces the earlier reports from that step on.

@@ -1,5 +1,7 @@
 #include "learner/core/batch_report.h"
 
+#include <algorithm>
+
 #include "common/model/episode_reward.h"
 
 namespace warpsmith {
@@ -11,10 +13,15 @@ double MeanOrZero(double sum, double count) { return count > 0 ? sum / count : 0
 
 StepReport ReportOfBatch(std::span<const Trajectory> batch, uint64_t step) {
   double behind = 0;
-  for (const Trajectory& trajectory : batch)
-    behind += static_cast<double>(step) - static_cast<double>(Summarize(trajectory).oldest.step);
+  uint64_t oldest_step = step;
+  for (const Trajectory& trajectory : batch) {
+    const uint64_t sampled_at = Summarize(trajectory).oldest.step;
+    behind += static_cast<double>(step) - static_cast<double>(sampled_at);
+    oldest_step = std::min(oldest_step, sampled_at);
+  }
   StepReport report{.episodes = static_cast<int32_t>(batch.size()),
-                    .mean_staleness = MeanOrZero(behind, static_cast<double>(batch.size()))};
+                    .mean_staleness = MeanOrZero(behind, static_cast<double>(batch.size())),
+                    .max_staleness = static_cast<uint32_t>(step - oldest_step)};
   IncludeDroppedTurns(batch, {}, report);
   return report;
 }

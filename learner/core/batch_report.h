@@ -10,7 +10,7 @@
 
 namespace warpsmith {
 
-// Returns a report with episodes, mean reward, pass rate, mean speed-up and mean staleness.
+// Returns a report with episodes, mean reward, pass rate, mean speed-up and staleness.
 // `step` is the number of steps that the weights had before this batch.
 StepReport ReportOfBatch(std::span<const Trajectory> batch, uint64_t step);
 

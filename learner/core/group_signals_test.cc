@@ -93,6 +93,16 @@ TEST(GroupSignals, AGroupWithUnknownScoresIsKeptAndNotReported) {
   EXPECT_THAT(signals.latest(), testing::IsEmpty());
 }
 
+TEST(BatchReport, HasTheMeanAndTheLargestAge) {
+  std::vector<Trajectory> batch;
+  for (const uint64_t step : {7, 3, 5})
+    AddTurn(batch.emplace_back(),
+            {.ids = {0}, .versions = {{0, {1, step}}}, .next = Candidate{"a();"}}, Correct{}, 1);
+  const StepReport report = ReportOfBatch(batch, 8);
+  EXPECT_EQ(report.mean_staleness, 3);
+  EXPECT_EQ(report.max_staleness, 5);
+}
+
 TEST(BatchReport, CanIncludeTheTurnsOfReplacedGroups) {
   std::vector<Trajectory> batch(1);
   AddSampledTurn(batch[0], "a();", Correct{.speedup = 2}, 1);

@@ -146,6 +146,22 @@ def test_the_estimates_of_a_round_add_intervals_and_the_speedup_over_compile(tmp
     }
 
 
+def test_throughput_has_curves_and_names_the_bottleneck_when_it_changes(tmp_path):
+    run = GrowingRun()
+    run.steps.append({"step": 1, "throughput": None})
+    for step, cause in [(2, "staleness"), (3, "staleness"), (4, "trainer")]:
+        measured = {"steps": step, "trainer_busy": step / 4, "servers_busy": None}
+        verdict = {"bottleneck": cause, "advice": "raise it"}
+        run.steps.append({"step": step, "throughput": measured | verdict})
+        tensorboard.Exporter(run, tmp_path).export([7])
+    curves = read(tmp_path / "7-a_b")
+    del curves["configuration"]
+    assert curves == {
+        "throughput/trainer_busy": [(2, 0.5), (3, 0.75), (4, 1.0)],
+        "throughput/bottleneck": [(2, "staleness: raise it"), (4, "trainer: raise it")],
+    }
+
+
 def test_refuses_the_folder_of_another_clusters_run(tmp_path):
     run = GrowingRun()
     tensorboard.Exporter(run, tmp_path).export([7])

@@ -96,11 +96,21 @@ tests:
   - name: WarpsmithLearnerStarved
     interval: 1m
     input_series:
-      - {series: 'warpsmith_learner_run_seconds_total{state="waiting"}', values: 0+30x60 1800+60x60}
-      - {series: 'warpsmith_learner_run_seconds_total{state="training"}', values: 0+30x60 1800x60}
+      - {series: 'warpsmith_run_bottleneck{run="1",cause="staleness",advice="raise it"}', values: 1x120}
+      - {series: 'warpsmith_run_busy_ratio{run="1",role="model_servers"}', values: 0.8x60 0.2x60}
+      - {series: 'warpsmith_run_bottleneck{run="2",cause="trainer",advice="add ranks"}', values: 1x120}
+      - {series: 'warpsmith_run_busy_ratio{run="2",role="model_servers"}', values: 0.2x120}
     promql_expr_test:
-      - {expr: 'count(ALERTS{alertname="WarpsmithLearnerStarved",alertstate="firing"})', eval_time: 60m}
-      - {expr: 'count(ALERTS{alertname="WarpsmithLearnerStarved",alertstate="firing"})', eval_time: 120m, exp_samples: [{labels: '{}', value: 1}]}
+      - {expr: 'count(ALERTS{alertname="WarpsmithLearnerStarved",alertstate="firing"})', eval_time: 80m}
+      - {expr: 'count by (cause, advice) (ALERTS{alertname="WarpsmithLearnerStarved",alertstate="firing"})', eval_time: 120m, exp_samples: [{labels: '{cause="staleness",advice="raise it"}', value: 1}]}
+  - name: WarpsmithTrainerBehind
+    interval: 1m
+    input_series:
+      - {series: 'warpsmith_run_bottleneck{run="1",cause="trainer",advice="add ranks"}', values: 1x120}
+      - {series: 'warpsmith_run_busy_ratio{run="1",role="model_servers"}', values: 0.8x60 0.2x60}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="WarpsmithTrainerBehind",alertstate="firing"})', eval_time: 80m}
+      - {expr: 'count(ALERTS{alertname="WarpsmithTrainerBehind",alertstate="firing"})', eval_time: 120m, exp_samples: [{labels: '{}', value: 1}]}
   - name: WarpsmithTrajectoriesStale
     interval: 1m
     input_series:

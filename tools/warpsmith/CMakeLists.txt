@@ -9,7 +9,7 @@ warpsmith_library(cli
        process/html_page.cc process/programs.cc process/waiting.cc
        tasks/data_sets.cc tasks/references.cc tasks/shipped_files.cc
        terminal/display.cc terminal/headline.cc terminal/progress.cc terminal/sample_text.cc terminal/sharing.cc terminal/show.cc terminal/table.cc
-       terminal/validation_text.cc
+       terminal/throughput_text.cc terminal/validation_text.cc
        training/submission.cc training/validation_examples.cc
   DEPS client judgement lint_support lowering model net packs serving_core suite wire runtime warpsmith::cuda_headers nlohmann_json::nlohmann_json fmt::fmt)
 warpsmith_test(cli_test THREADED
@@ -17,7 +17,8 @@ warpsmith_test(cli_test THREADED
        cluster/kept_test.cc
        evaluation/bulk_input_test.cc evaluation/bulk_test.cc evaluation/explain_test.cc evaluation/kernels_test.cc
        evaluation/one_case_test.cc evaluation/versus_test.cc evaluation/watched_file_test.cc
-       terminal/headline_test.cc terminal/sample_text_test.cc terminal/sharing_test.cc terminal/show_test.cc terminal/validation_text_test.cc
+       terminal/headline_test.cc terminal/sample_text_test.cc terminal/sharing_test.cc terminal/show_test.cc terminal/throughput_text_test.cc
+       terminal/validation_text_test.cc
        training/validation_examples_test.cc
   DEPS cli)
 

@@ -149,5 +149,17 @@ TEST_F(WorkerStory, ACheatInACallCostsAfterAnotherWorkerHasTakenOver) {
   EXPECT_EQ(judged.reward, Reward(job.reward, Rejected{"", RejectionKind::kCheat}));
 }
 
+TEST_F(WorkerStory, ReportsTheDeviceTimeOfEachEvaluationInOneHeartbeat) {
+  Welcome();
+  const Evaluation evaluation{.device = {.kind = DeviceKind::kCuda},
+                              .stages = {{Stage::kCompile, 9000}, {Stage::kVerify, 250}}};
+  for (const uint64_t id : {71, 72}) Happens(Evaluated{id, evaluation});
+  Pass(std::chrono::seconds(3));
+  std::vector<DeviceTime> reported;
+  for (const Heartbeat& heartbeat : Sent<Heartbeat>())
+    reported.insert(reported.end(), heartbeat.device_time.begin(), heartbeat.device_time.end());
+  EXPECT_EQ(reported, (std::vector<DeviceTime>{{DeviceKind::kCuda, 0.5}}));
+}
+
 }  // namespace
 }  // namespace warpsmith

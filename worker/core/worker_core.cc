@@ -18,7 +18,10 @@ struct WorkerEventRouter {
   void operator()(const LockableGpus& event) const { parts.registration.On(event); }
   void operator()(const DrainRequested& event) const { parts.drain.Begin(event.grace); }
   void operator()(GpusLost&& event) const { parts.drain.Abort(std::move(event.why)); }
-  void operator()(Evaluated&& event) const { parts.evaluations.On(std::move(event)); }
+  void operator()(Evaluated&& event) const {
+    parts.registration.CountDeviceTime(event.evaluation);
+    parts.evaluations.On(std::move(event));
+  }
   void operator()(const BaselinePrepared& event) const { parts.evaluations.On(event); }
   void operator()(const PolicyLost& event) const { parts.episodes.On(event); }
   void operator()(const WeightsComing& event) const { parts.loader.On(event); }

@@ -1,7 +1,9 @@
 #include "worker/core/worker_registration.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "common/model/device_time.h"
 #include "common/model/protocol.h"
 
 namespace warpsmith {
@@ -81,7 +83,18 @@ void WorkerRegistration::Poll() {
     for (JobId id : unfinished) lifecycle_.Drop(id, "fenced");
     if (state_.link.registered()) BeginRegistering();
   }
-  if (state_.link.TakeHeartbeat(state_.now)) outbox_.Send(Heartbeat{gpus_});
+  if (state_.link.TakeHeartbeat(state_.now))
+    outbox_.Send(Heartbeat{.gpus = gpus_, .device_time = std::exchange(device_time_, {})});
+}
+
+void WorkerRegistration::CountDeviceTime(const Evaluation& evaluation) {
+  const double seconds = DeviceSecondsOf(evaluation);
+  if (seconds == 0) return;
+  const auto known = std::ranges::find(device_time_, evaluation.device.kind, &DeviceTime::kind);
+  if (known == device_time_.end())
+    device_time_.push_back({evaluation.device.kind, seconds});
+  else
+    known->seconds += seconds;
 }
 
 void WorkerRegistration::Register() {

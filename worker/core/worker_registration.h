@@ -26,6 +26,7 @@ class WorkerRegistration {
   void On(const LockableGpus& event);
   void Poll();
   void On(GpusRead event) { gpus_ = std::move(event.gpus); }
+  void CountDeviceTime(const Evaluation& evaluation);
 
  private:
   void Register();
@@ -36,6 +37,7 @@ class WorkerRegistration {
   WorkerTaskCache& tasks_;
   std::set<JobId> offered_;  // The last registration named these jobs.
   std::vector<GpuState> gpus_;
+  std::vector<DeviceTime> device_time_;  // The next heartbeat reports it.
   std::string cluster_;
 };
 

@@ -18,6 +18,7 @@ import { saved } from "../saved";
 import { RunScores } from "../score_table";
 import { matches } from "../search";
 import { runTitle } from "../tenants";
+import { Throughput } from "../throughput";
 import { Training } from "../training_charts";
 import { headlineNote, isLive, stateOf } from "./runs";
 
@@ -227,6 +228,7 @@ export function Run({ id, runs }: { id: string; runs: RunStatus[] }) {
         </p>
       )}
       {list.problem && <ProblemNote problem={list.problem} />}
+      {run.throughput && <Throughput of={run.throughput} />}
       <RunScores key={isLive(run)} run={run} final={!isLive(run)} />
       <ImprovementCharts
         rows={best.value?.rows ?? []}

@@ -196,17 +196,43 @@ groups:
         annotations:
           summary: Training runs are active, but no learner is registered.
 
-      # The learner spends nearly all its time waiting for episodes. This is not a failure.
-      # `warpsmith_queue_wait_seconds` and `warpsmith_worker_stage_seconds` show where the time goes. Add workers, lower
-      # `batch_episodes`, or give the learner a smaller machine.
+      # A setting, or too few evaluators, keeps a run's model servers and its trainer idle. This is not a failure.
+      # The label `cause` names the bottleneck, and the label `advice` says what lifts it. `warpsmith status RUN` shows
+      # both. A role that is at least 85 % busy is the bottleneck. Otherwise it is the cause that idled the servers most.
+      #
+      # | Cause | Meaning |
+      # |---|---|
+      # | `model_servers` | The servers' sequence slots are in use. This is the healthy case, and raises no alert. |
+      # | `trainer` | Finished batches wait for the trainer. See [WarpsmithTrainerBehind](#warpsmithtrainerbehind). |
+      # | `evaluators` | Episodes queue for devices or for compilers. |
+      # | `staleness` | The staleness limit keeps new episodes from starting. |
+      # | `batch_size` | The adaptive limit does so at its maximum, because the batch is small for the cluster. |
+      # | `worker_capacity` | The workers' `capacity` admits fewer episodes than the servers hold. |
+      # | `model_concurrency` | The model's `concurrency` admits fewer requests than the servers hold. |
+      # | `validation` | The learner waits for validation rounds. |
+      # | `scheduling` | A pause, a quota, other work or a missing service holds the run back. It raises no alert. |
+      # | `unknown` | The whole budget is admitted, so the cluster drains. It raises no alert. |
+      #
+      # A server that is paused for a weight update counts as busy while it holds requests.
       - alert: WarpsmithLearnerStarved
         expr: >-
-          sum(rate(warpsmith_learner_run_seconds_total{state="waiting"}[30m]))
-          / sum(rate(warpsmith_learner_run_seconds_total{state!="trained"}[30m])) > 0.95
+          warpsmith_run_bottleneck{cause!~"model_servers|trainer|scheduling|unknown"}
+          and on (run) warpsmith_run_busy_ratio{role="model_servers"} < 0.7
         for: 30m
         labels: {severity: info}
         annotations:
-          summary: 'The learner waits for trajectories {{ $value | humanizePercentage }} of its time.'
+          summary: 'Run {{ $labels.run }} leaves its GPUs idle ({{ $labels.cause }}): {{ $labels.advice }}.'
+
+      # A run's model servers are idle, because finished batches wait for the trainer. This is not a failure.
+      # Add training GPUs, or move some from the model servers to the trainer.
+      - alert: WarpsmithTrainerBehind
+        expr: >-
+          warpsmith_run_bottleneck{cause="trainer"}
+          and on (run) warpsmith_run_busy_ratio{role="model_servers"} < 0.7
+        for: 30m
+        labels: {severity: info}
+        annotations:
+          summary: 'The model servers of run {{ $labels.run }} wait for its trainer: {{ $labels.advice }}.'
 
       # The learner is discarding episodes whose weights are too old.
       #

@@ -34,6 +34,8 @@ _ESTIMATED_CURVES = {
 
 Scalar = tuple[str, int, float]
 """A tag, a step and a value. The steps of `evaluations/*` count evaluations."""
+Point = tuple[str, int, float | str]
+"""A scalar, or the same with a text as its value."""
 Export = Callable[[Sequence[int]], bool]
 """It has the contract of `RunCurves.export`."""
 
@@ -48,8 +50,26 @@ def _training_points(history: Mapping[str, Any]) -> Iterator[Scalar]:
         if report["step"] > 0:
             for name, value in report.items():
                 is_measured = name != "held_out_loss" or value
+                # Reports that were stored without the largest staleness have 0 for it.
+                if name == "max_staleness" and not value and report.get("mean_staleness"):
+                    is_measured = False
                 if name != "step" and is_measured and type(value) in (int, float):
                     yield f"train/{name}", report["step"], value
+
+
+def _throughput_points(history: Mapping[str, Any]) -> Iterator[Point]:
+    """Yields the rates and busy shares of each step, and the bottleneck whenever it changes."""
+    shown = ""
+    for report in history["steps"]:
+        measured = report.get("throughput") or {}
+        for name, value in measured.items():
+            if name not in ("steps", "seconds") and type(value) in (int, float):
+                yield f"throughput/{name}", report["step"], value
+        if measured.get("advice"):
+            text = f"{measured['bottleneck']}: {measured['advice']}"
+            if text != shown:
+                yield "throughput/bottleneck", report["step"], text
+            shown = text
 
 
 def _validation_points(history: Mapping[str, Any]) -> Iterator[Scalar]:
@@ -101,7 +121,7 @@ class RunCurves:
         self,
         client: Client,
         begin: Callable[[Mapping[str, Any]], int],
-        write: Callable[[Mapping[str, Any], Sequence[Scalar]], None],
+        write: Callable[[Mapping[str, Any], Sequence[Point]], None],
     ) -> None:
         self._client, self._begin, self._write = client, begin, write
         self._ended: set[int] = set()
@@ -119,7 +139,11 @@ class RunCurves:
         # Only the first page has the step reports.
         history = self._client.request("GET", path, params={"count": 1})
         page = self._client.request("GET", path, params={"first": self._begin(history)})
-        points = [*_training_points(history), *_validation_points(history)]
+        points = [
+            *_training_points(history),
+            *_throughput_points(history),
+            *_validation_points(history),
+        ]
         self._write(history, [*points, *_evaluation_points(page)])
         if has_ended(history["status"]):
             self._ended.add(run)

@@ -2,11 +2,12 @@
 
     python -m warpsmith.tensorboard LOGDIR [RUN ...] [--follow]
 
-`train/*` has every number of the learner's step reports, by step. `evaluations/*` has the reward,
-correct rate and speed-up of each 32 evaluations, by evaluation count, so it also covers runs that
-do not learn. `validation/*` has the scores on held-out tasks, by step, and the ends of their 95 %
-intervals as `*_low` and `*_high`. The text `configuration` has the run's settings. A later call
-adds only new points.
+`train/*` has every number of the learner's step reports, by step. `throughput/*` has the rates and
+busy shares, and the bottleneck as a text. `evaluations/*` has the reward, correct rate and speed-up
+of each 32 evaluations, by evaluation count, so it also covers runs that do not learn.
+`validation/*` has the scores on held-out tasks, by step, and the ends of their 95 % intervals as
+`*_low` and `*_high`. The text `configuration` has the run's settings. A later call adds only new
+points.
 """
 
 import argparse
@@ -22,13 +23,14 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from warpsmith import run_metrics
 from warpsmith.client import Client
-from warpsmith.run_metrics import EVALUATION_REWARD, Export, RunCurves, Scalar, export_command
+from warpsmith.run_metrics import EVALUATION_REWARD, Export, RunCurves, export_command
 
 # A TFRecord is the data's length, that length's checksum, the data and the data's checksum.
 _LENGTH, _CHECKSUM = struct.Struct("<Q"), struct.Struct("<I")
 
-Point = tuple[str, int, float | str]
+Point = run_metrics.Point
 """A tag, a step and a value."""
 
 
@@ -102,7 +104,7 @@ class Exporter:
             self._files[status["run"]] = self._open(status)
         return self._files[status["run"]].last_step(EVALUATION_REWARD)
 
-    def _write(self, history: Mapping[str, Any], points: Sequence[Scalar]) -> None:
+    def _write(self, history: Mapping[str, Any], points: Sequence[Point]) -> None:
         file = self._files[history["status"]["run"]]
         if spec := history.get("spec"):
             # TensorBoard renders text as Markdown, where an indented block is code.

@@ -19,10 +19,15 @@ from typing import Any
 
 from warpsmith.client import Client
 from warpsmith.errors import WarpsmithError
-from warpsmith.run_metrics import Export, RunCurves, Scalar, export_command, has_ended
+from warpsmith.run_metrics import Export, Point, RunCurves, export_command, has_ended
 
 # Each section has its own x-axis, because W&B's step may only increase.
-_AXES = {"train": "train/step", "validation": "validation/step", "evaluations": "evaluations/count"}
+_AXES = {
+    "train": "train/step",
+    "throughput": "throughput/step",
+    "validation": "validation/step",
+    "evaluations": "evaluations/count",
+}
 # The host of this process is not that of the run, so W&B records nothing about it.
 _SETTINGS: dict[str, Any] = {
     "console": "off",
@@ -74,10 +79,10 @@ class WandbExporter:
     def _begin(self, history: Mapping[str, Any]) -> int:
         return self._progress(history["status"]).get("evaluations", 0)
 
-    def _write(self, history: Mapping[str, Any], points: Sequence[Scalar]) -> None:
+    def _write(self, history: Mapping[str, Any], points: Sequence[Point]) -> None:
         status = history["status"]
         progress = self._progress(status)
-        rows: dict[tuple[str, int], dict[str, float]] = {}
+        rows: dict[tuple[str, int], dict[str, float | str]] = {}
         for tag, step, value in points:
             section = tag.partition("/")[0]
             if step > progress.get(section, -1):

@@ -72,6 +72,11 @@ for directory in ("live", "afterwards"):
     assert [count for count, _ in curve(directory, "evaluations/reward", "evaluations/count")] == [
         8
     ]
+    assert curve(directory, "throughput/trainer_busy", "throughput/step") == [
+        (step["step"], step["throughput"]["trainer_busy"])
+        for step in history["steps"]
+        if step["throughput"]
+    ]
     [logged] = [record.run for record in records(directory) if record.HasField("run")]
     assert (logged.project, logged.display_name) == ("warpsmith", f"{run}-few")
     assert "algorithm" in {item.key for item in logged.config.update}

@@ -9,6 +9,7 @@
 #include "common/model/trajectory.h"
 #include "tools/warpsmith/terminal/sharing.h"
 #include "tools/warpsmith/terminal/table.h"
+#include "tools/warpsmith/terminal/throughput_text.h"
 #include "tools/warpsmith/terminal/validation_text.h"
 
 namespace warpsmith {
@@ -145,6 +146,7 @@ std::string Summary(const RunStatus& status, const std::optional<Headline>& head
   for (const std::string& line : DescribeDiscards(status.discards)) text += "  " + line + "\n";
   if (status.steps_without_gradient.count > 0)
     text += "  " + NoGradientText(status.steps_without_gradient) + "\n";
+  text += ThroughputSummary(status);
   text += ValidationSummary(status);
   if (headline)
     text += fmt::format("  best: {:.3f}x confirmed on {} (95 % interval {:.3f} to {:.3f}, {})\n",

@@ -24,6 +24,7 @@
 #include "tools/warpsmith/terminal/progress.h"
 #include "tools/warpsmith/terminal/sharing.h"
 #include "tools/warpsmith/terminal/table.h"
+#include "tools/warpsmith/terminal/throughput_text.h"
 #include "tools/warpsmith/terminal/validation_text.h"
 
 namespace warpsmith {
@@ -249,6 +250,7 @@ std::string ShowCluster(const ClusterStatus& cluster, const std::map<RunId, Head
               best, task.value(), ToString(r.version), note});
   }
   text += runs.empty() ? "\nno runs yet\n" : "\n" + runs.ToString();
+  text += ThroughputOfRuns(cluster);
   Table lists({">job", "task", "state", ">judged", "note"});
   for (const auto& l : cluster.lists)
     lists.Add({std::to_string(l.job.value()), l.task.value(), l.state,
