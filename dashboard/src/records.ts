@@ -32,6 +32,7 @@ export interface Algorithm {
   kl_reference: string;
   holdout_fraction: number | null;
   reward_function: string;
+  adapts_staleness: boolean;
 }
 
 export interface BestRow {
@@ -255,7 +256,7 @@ export interface Evaluation {
   operator_time_share: number | null;
   tuned: TunedKernel[];
   other_sizes: boolean;
-  kernel_share: number | null | null;
+  kernel_share: number | null;
   formula_reward: FormulaReward | null;
   host_code: "recorded" | "direct" | "auto";
   label?: string;
@@ -345,7 +346,7 @@ export interface FailedAttempt {
 
 export interface FormulaReward {
   formula: string;
-  value: number | null | null;
+  value: number | null;
   problem: string;
 }
 
@@ -560,8 +561,8 @@ export interface Measurement {
   precision: "pytorch" | "full" | "tf32";
   bytes: number | null;
   flops: number | null;
-  candidate_joules: number | null | null;
-  baseline_joules: number | null | null;
+  candidate_joules: number | null;
+  baseline_joules: number | null;
   fixed_us: number | null;
 }
 
@@ -589,7 +590,7 @@ export interface OutputSpec {
   dtype: "float64" | "float32" | "float16" | "bfloat16" | "int64" | "int32" | "int16" | "int8" | "uint8" | "bool" | "float8_e4m3fn" | "float8_e5m2" | "uint16" | "uint32" | "uint64";
   shape: string[];
   rtol: number | null;
-  atol: number | null | null;
+  atol: number | null;
   compare: "value" | "exact" | "index_by_value" | "ulp" | "quantized";
   ulps: number;
   index_into: string;
@@ -790,9 +791,9 @@ export interface SampleTurn {
   turn: number;
   outcome: string;
   speedup: number | null;
-  reward: number | null | null;
-  learner_reward: number | null | null;
-  advantage: number | null | null;
+  reward: number | null;
+  learner_reward: number | null;
+  advantage: number | null;
   use: "unknown" | "trained" | "no_advantage" | "too_long" | "rejected";
 }
 
