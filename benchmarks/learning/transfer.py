@@ -21,8 +21,8 @@ from warpsmith_engine.distill.tasks import is_validation, load_tasks, write_suit
 from warpsmith_engine.errors import InputError
 
 # tools/quickstart synthesizes and judges the same tasks.
-_SYNTHESIS = ("--seed=1", "--count=1250", "--families=elementwise,reduction")
-_JUDGED_TASKS = "--sample=16"
+SYNTHESIS = ("--seed=1", "--count=1250", "--families=elementwise,reduction")
+JUDGED_TASKS = "--sample=16"
 _TEST_SYNTHESIS = ("--seed=2", "--count=1500", "--families=elementwise,reduction")
 _HELD_OUT_TASKS = 100
 _SAMPLED_TRAINING_TASKS = 16
@@ -61,7 +61,7 @@ def synthesize(program: Path, folder: Path, device: str, *flags: str) -> list[Pa
 
 
 def _task_sets(program: Path, folder: Path, device: str) -> TaskSets:
-    training, *validated = synthesize(program, folder / "tasks", device, *_SYNTHESIS)
+    training, *validated = synthesize(program, folder / "tasks", device, *SYNTHESIS)
     # Settings are tuned on the quickstart's validation, so the test set excludes those graphs. The
     # held-out splits of any seed are disjoint from the training split.
     excluded = (f"--exclude={suite}" for suite in validated)
@@ -105,7 +105,7 @@ def _supervised_starts(program: Path, folder: Path, seeds: range, tasks: TaskSet
     scratch, verdicts = folder / "judge", folder / "verdicts.jsonl"
     _share_compile_cache(scratch, folder / "compiled")
     with local_cluster(program, scratch, [], tasks.device) as cluster:
-        tiny_model = partial(cluster.call, "tiny-model", _JUDGED_TASKS, tasks.training)
+        tiny_model = partial(cluster.call, "tiny-model", JUDGED_TASKS, tasks.training)
         if not verdicts.exists():
             shutil.rmtree(scratch / "sample", ignore_errors=True)
             tiny_model("sample", "--steps=1")
