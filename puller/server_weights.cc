@@ -30,9 +30,11 @@ Status ServerWeights::Ensure(const WeightsAnnouncement& weights,
   const std::string name = WeightsName(weights);
   const auto covers = [&](const Held& held) {
     const uint64_t step = held.weights.version.step;
+    const bool may_be_asked =
+        step <= weights.version.step &&
+        step + std::min(weights.staleness, kMostSlackSteps) >= weights.version.step;
     return held.weights.run == weights.run &&
-           (step + std::min(weights.staleness, kMostSlackSteps) >= weights.version.step ||
-            std::ranges::count(steps_in_use, step) > 0);
+           (may_be_asked || std::ranges::count(steps_in_use, step) > 0);
   };
   for (auto& [other, held] : held_)
     if (covers(held)) held.covered = clock_.Now();
@@ -43,7 +45,8 @@ Status ServerWeights::Ensure(const WeightsAnnouncement& weights,
   for (auto& [other, held] : held_) {
     if (!loaded || held.weights.run != weights.run) continue;
     held.asked = clock_.Now();
-    held.superseded = !covers(held);
+    // The announcement of a lagging worker or of a validation round cannot judge later versions.
+    if (held.weights.version <= weights.version) held.superseded = !covers(held);
   }
   if (!loaded && loaded.error().code == ErrorCode::kInvalidInput) {
     LogWarn("weights_refused", {{"name", name}, {"why", loaded.error().message}});

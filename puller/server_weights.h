@@ -33,7 +33,7 @@ class ServerWeights {
   static constexpr Duration kAdapterLife = std::chrono::minutes(10);
   static constexpr Duration kRefusalLife = std::chrono::seconds(5);
   // A new request accepts an adapter that is at most this many steps behind (EpisodeJob's slack).
-  static constexpr uint32_t kMostSlackSteps = 2;
+  static constexpr uint32_t kMostSlackSteps = 1;
 
   struct Options {
     const Dialect* dialect = nullptr;

@@ -130,9 +130,22 @@ TEST_P(ServerWeightsTest, ALargeStalenessKeepsOnlyTheAdaptersInUseAndTheNewest) 
     ASSERT_TRUE(puller_->Ensure(weights, in_use));
     puller_->Sweep();
   }
-  EXPECT_THAT(server_.adapters,
-              ElementsAre(WeightsName(Adapter(1, 1)), WeightsName(Adapter(1, 14)),
-                          WeightsName(Adapter(1, 15)), WeightsName(Adapter(1, 16))));
+  EXPECT_THAT(server_.adapters, ElementsAre(WeightsName(Adapter(1, 1)), WeightsName(Adapter(1, 15)),
+                                            WeightsName(Adapter(1, 16))));
+}
+
+TEST_P(ServerWeightsTest, AValidationRoundKeepsItsAdapterAndNoneOfTheLaterOnes) {
+  WeightsAnnouncement validated = Adapter(1, 0);
+  validated.staleness = 0;
+  for (uint64_t step = 0; step <= 8; ++step) {
+    clock_.Advance(ServerWeights::kLease);
+    ASSERT_TRUE(puller_->Ensure(Adapter(1, step)));
+    ASSERT_TRUE(puller_->Ensure(validated));
+    puller_->Sweep();
+  }
+  EXPECT_THAT(server_.adapters, ElementsAre(WeightsName(validated), WeightsName(Adapter(1, 7)),
+                                            WeightsName(Adapter(1, 8))));
+  EXPECT_EQ(server_.loads, 9);
 }
 
 TEST_P(ServerWeightsTest, TheKvCacheIsKeptOnlyFromOneVersionOfARunToANewOne) {

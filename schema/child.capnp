@@ -296,6 +296,7 @@ struct AskMove {
   demonstration @4 :Text;  # the kernel to play instead of sampling one; empty: none
   oldestVersion @5 :PolicyVersion;  # The move must not come from older weights.
   submitsStarter @6 :Bool;  # If the policy shows a starter kernel, this episode only submits that one.
+  exactVersion @7 :Bool;  # The move must not come from newer weights than oldestVersion either.
 }
 
 struct CloseEpisode {

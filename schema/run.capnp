@@ -202,6 +202,8 @@ struct EpisodeJob {
   rewardFormula @10 :Text $Record.critical("reward");  # as in RunSpec
   slackSteps @11 :UInt32;
   # While a model server loads minVersion, it may sample with weights that are so many steps older.
+  exactVersion @12 :PolicyVersion $Record.optional;
+  # A validation episode that runs beside training samples only these weights.
 }
 
 struct RolloutJob $Record.retired {

@@ -141,7 +141,7 @@ struct WeightsRefused {
 struct ServerLoad {
   # A worker's view of the servers of one trained model. The figures are sums over all replicas, and
   # include the requests of other workers.
-  model @0 :Text;  # its name in the model list
+  model @0 :Text;  # It is the `policy.model` of a run, which is empty for the only model of a list.
   replicas @1 :UInt32;
   room @2 :UInt32;  # The servers are kept full by so many open requests.
   slots @3 :UInt32;  # They are estimated to decode so many sequences at once.
@@ -257,6 +257,15 @@ enum WeightsKind {
   model @2;  # a whole language model, likewise
 }
 
+struct ValidatedWeights {
+  # An earlier adapter that the learner still serves. The members are as in WeightsAnnouncement.
+  version @0 :PolicyVersion;
+  sizeBytes @1 :UInt64;
+  sha256 @2 :Text;
+  checksumsSha256 @3 :Text;
+  files @4 :List(WeightsFile);
+}
+
 struct WeightsAnnouncement {
   # New weights can be pulled. Small, and repeated.
   run @0 :UInt64 $Record.type("RunId");
@@ -273,12 +282,13 @@ struct WeightsAnnouncement {
   # Of weights in shards, by name; sizes, chunks and digests are of all of them, end to end. Empty:
   # the weights are one file.
   kind @9 :WeightsKind;
-  staleness @10 :UInt32;  # of the run: a server keeps so many older adapters
+  staleness @10 :UInt32;  # The run never trains on tokens from weights that are more steps older.
   stopIds @11 :List(Int32);  # These tokens end a reply, beside the tokenizer's end of sequence.
   contextTokens @12 :Int64;  # This applies to a run that sets none. 0 leaves the default.
   nextGroup @13 :UInt64;
   # The first place in the task order that the run's start checkpoint had not consumed, or 0.
   consumedGroups @14 :List(UInt64);  # That checkpoint had consumed these later places, ascending.
+  validated @15 :ValidatedWeights $Record.optional;  # A validation round of these was still open.
 }
 
 struct HeartbeatReply {

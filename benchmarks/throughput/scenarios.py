@@ -14,7 +14,7 @@ class Hardware:
 
     replicas: int = 4
     slots: int = 64  # This is vLLM's --max-num-seqs.
-    max_loras: int = 32  # This is vLLM's --max-loras.
+    max_loras: int = 8  # This is vLLM's --max-loras, as the chart and the Slurm script set it.
     kv_tokens: int = 720_000  # A token takes 144 KiB.
     full_step_s: float = 0.025  # A decode step takes this long if every slot is in use.
     empty_step_s: float = 0.010

@@ -101,6 +101,12 @@ bool IsValidationSuite(const RunSpec& spec, std::string_view suite) {
   return std::ranges::find(spec.validation_suites, suite) != spec.validation_suites.end();
 }
 
+bool ValidatesBesideTraining(const RunSpec& spec) {
+  // A run on conversations publishes only the versions that it validates, and has no idle samplers.
+  return spec.validation && TrainsLanguageModel(spec) && !TrainsAllWeights(spec) &&
+         spec.conversations.empty();
+}
+
 bool StartsFromBest(const RunSpec& spec) {
   return TrainsLanguageModel(spec) && WordOf(PolicyOf(spec), "start_checkpoint") == "best";
 }

@@ -39,6 +39,10 @@ constexpr uint64_t kFirstValidationGroup = uint64_t{1} << 32;
 
 [[nodiscard]] bool IsValidationSuite(const RunSpec& spec, std::string_view suite);
 
+// Returns whether the learner goes on during a validation round. That needs servers that hold the
+// round's weights next to the newest ones, which only adapters allow.
+[[nodiscard]] bool ValidatesBesideTraining(const RunSpec& spec);
+
 // Returns whether the run starts from the best checkpoint of its `start_run`.
 [[nodiscard]] bool StartsFromBest(const RunSpec& spec);
 // Returns whether the run takes over the whole training state of its `start_run`.

@@ -40,6 +40,21 @@ std::string RunProblem(std::string_view from, std::string_view to) {
   return run ? "" : run.error().message;
 }
 
+TEST(RunFile, OnlyALanguageModelWithoutStalenessGetsAnAdaptiveLimit) {
+  const auto adapts = [](const std::string& kind, const std::string& algorithm) {
+    const auto run = RunOf(
+        "run: a\nsuites: [suites/starter.yaml]\nbudget: {evaluations: 64}\n"
+        "policy: {kind: " +
+        kind + "}\nalgorithm: {" + algorithm + "}\n");
+    EXPECT_TRUE(run) << run.error().message;
+    return run && run->algorithm.adapts_staleness;
+  };
+  EXPECT_TRUE(adapts("trained_llm", "group: 4"));
+  EXPECT_FALSE(adapts("trained_llm", "staleness: 16"));
+  EXPECT_FALSE(adapts("trained_llm", "staleness: 0"));
+  EXPECT_FALSE(adapts("grammar", "group: 4"));
+}
+
 TEST(RunFile, APolicyThatDoesNotLearnTakesAnyGroupSize) {
   for (const std::string group : {"1", "5"}) {
     const auto run = RunOf(

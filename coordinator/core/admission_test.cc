@@ -50,13 +50,13 @@ class AdmissionTest : public CoordinatorTest {
  protected:
   static constexpr PolicyVersion kFirst{1, 0};
 
-  void Begin(uint32_t sampling_credits) {
+  void Begin(uint32_t sampling_credits, const RunSpec& spec = AdaptiveSpec(8)) {
     LearnerJoins("lena");
     Says(kAnna, RegisterWorker{.devices = {{.kind = DeviceKind::kHost}},
                                .policies = {"trained_llm"},
                                .credits = 8,
                                .sampling_credits = sampling_credits});
-    run_ = Submit(AdaptiveSpec(8));
+    run_ = Submit(spec);
     LearnerSays("lena", Weights(run_, kFirst));
     Says(kAnna, WeightsInUse{run_, kFirst});
   }
@@ -84,6 +84,14 @@ TEST_F(AdmissionTest, EpisodesFillTheServersBeyondTheWorkersOrdinaryCredits) {
   EXPECT_EQ(Limit(), AdmissionLimit::kServersFull);
   ServersHold(48);
   EXPECT_EQ(Started(), 48U);
+}
+
+TEST_F(AdmissionTest, ARunThatNamesNoModelFillsTheServersOfTheOnlyOne) {
+  RunSpec spec = AdaptiveSpec(8);
+  spec.policy_settings.erase("model");
+  Begin(1024, spec);
+  Says(kAnna, ServerLoad{.room = 32});
+  EXPECT_EQ(Started(), 32U);
 }
 
 TEST_F(AdmissionTest, AnExplicitCapacityStaysAHardLimit) {

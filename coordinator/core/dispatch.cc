@@ -259,6 +259,9 @@ EpisodeJob Dispatcher::BodyOf(const Job& job, const EpisodePlan& plan) const {
   body.seed = SeedOfGroup(run.spec(), plan.id.group);
   if (run.learns()) body.min_version = run.line.required();
   body.slack_steps = run.SlackSteps(plan.id.group);
+  if (const ValidationRound* round = run.validation.running();
+      round != nullptr && IsValidationGroup(plan.id.group) && ValidatesBesideTraining(run.spec()))
+    body.exact_version = round->version;
   body.done = job.done;
   body.baselines = BaselinesOfGroup(run.spec(), plan.id.group);
   body.demonstration = run.DemonstrationOf(plan);

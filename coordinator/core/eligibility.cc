@@ -69,7 +69,7 @@ Credit Eligibility::CreditToAdopt(const Worker& worker, const Job& job) const {
   if (HasUrgentRoom(worker, job)) return Credit::kUrgent;
   // A restarted coordinator does not know the servers' room yet.
   const bool samples = job.episode() != nullptr &&
-                       !state_.runs.at(job.episode()->id.run).trained_model().empty() &&
+                       state_.runs.at(job.episode()->id.run).trained_model().has_value() &&
                        HasRoom(worker, Credit::kSampling);
   return samples ? Credit::kSampling : Credit::kCommon;
 }

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "common/model/protocol.h"
+#include "common/model/validation.h"
 #include "coordinator/core/request_failures.h"
 #include "coordinator/core/task_pack_cache.h"
 
@@ -92,7 +93,7 @@ void LearnerHandler::On(TimePoint now, LearnerSaid& event) {
       TrainingRun& run = *live->second;
       if (const auto verdict = run.validation.Answer(message, run.line)) {
         outbox_.Durably(SendLearner{event.peer, *verdict});
-      } else if (run.validation.Start(message, run.line)) {
+      } else if (run.validation.Start(message, run.line, ValidatesBesideTraining(run.spec()))) {
         outbox_.Put(run.validation.Change());
         state_.jobs.Touch(run.id());
       }
@@ -232,7 +233,11 @@ void LearnerHandler::ForkLine(TrainingRun& run, const PolicyVersion& from) {
   run.Fork(from, state_.learner.incarnation());
   state_.jobs.Touch(run.id());
   outbox_.Put(LineForked{run.id(), from, state_.learner.incarnation()});
-  if (!run.validation.AbandonIfWeightsLost(run.line)) return;
+  if (!ValidatesBesideTraining(run.spec()) && run.validation.AbandonIfWeightsLost(run.line))
+    CancelAbandonedRound(run);
+}
+
+void LearnerHandler::CancelAbandonedRound(TrainingRun& run) {
   outbox_.Put(run.validation.Change());
   lifecycle_.CancelEpisodes(run, "the learner lost the weights of its validation round",
                             IsValidationGroup);
@@ -275,6 +280,8 @@ void LearnerHandler::OnLearner(TimePoint now, WeightsAnnouncement& message) {
   if (newer) state_.throughput.OnWeights(state_, *run, message.version);
   if (run->StartAtGroup(message.next_group, message.consumed_groups)) outbox_.Put(run->Change());
   run->line.Advance(message.version);
+  if (ValidatesBesideTraining(run->spec()) && run->validation.AbandonIfNotServed(message))
+    CancelAbandonedRound(*run);
   state_.jobs.Touch(message.run);
   for (auto& [id, worker] : state_.workers.all()) {
     if (newer) worker.announced.erase(message.run);

@@ -31,6 +31,7 @@ class LearnerHandler {
   // Continues the run from a checkpoint, and undoes the consumption of later trajectories.
   void ResumeRun(TrainingRun& run, const LearnerRunState& state);
   void ForkLine(TrainingRun& run, const PolicyVersion& from);
+  void CancelAbandonedRound(TrainingRun& run);
 
  private:
   void OnRegisterLearner(TimePoint now, const std::string& peer, RegisterLearner message);

@@ -80,7 +80,7 @@ std::optional<AckSteps> ResultHandler::Take(TimePoint now, Worker& worker, Steps
     const int32_t device = state_.leases.Find(job->id)->device_index;
     worker.moved[device] = now;
     const bool validates = IsValidationGroup(plan.id.group);
-    if (TrainingRun& run = state_.runs.at(plan.id.run); !run.trained_model().empty()) {
+    if (TrainingRun& run = state_.runs.at(plan.id.run); run.trained_model()) {
       run.SetEvaluating(job->id, std::holds_alternative<Generation>(steps.back()));
       state_.jobs.Touch(run.id());
     }

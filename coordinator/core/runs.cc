@@ -19,8 +19,8 @@ constexpr std::string_view kEarlierStage = "an earlier stage";
 
 }  // namespace
 
-std::string TrainedModelOf(const RunSpec& spec) {
-  return TrainsLanguageModel(spec) ? WordOf(PolicyOf(spec), "model") : "";
+std::optional<std::string> TrainedModelOf(const RunSpec& spec) {
+  return TrainsLanguageModel(spec) ? std::optional(WordOf(PolicyOf(spec), "model")) : std::nullopt;
 }
 
 TrainingRun::TrainingRun(RunAdded added)

@@ -48,8 +48,8 @@ struct Finals {
   bool through = false;
 };
 
-// Returns the name of the language model that the run trains, or "".
-[[nodiscard]] std::string TrainedModelOf(const RunSpec& spec);
+// Returns the name of the language model that the run trains, which may be empty.
+[[nodiscard]] std::optional<std::string> TrainedModelOf(const RunSpec& spec);
 
 // Pure; not shared among threads.
 class TrainingRun {
@@ -123,8 +123,8 @@ class TrainingRun {
     return changed_.throughput;
   }
   void SetThroughput(RunThroughput measured) { changed_.throughput = std::move(measured); }
-  // Returns the name of the language model that the run trains, or "".
-  [[nodiscard]] const std::string& trained_model() const { return trained_model_; }
+  // Returns the name of the language model that the run trains, which may be empty.
+  [[nodiscard]] const std::optional<std::string>& trained_model() const { return trained_model_; }
   // Returns nothing until a worker has reported the servers of that model.
   [[nodiscard]] const std::optional<ClusterRoom>& room() const { return room_; }
   // Returns whether that changed the room.
@@ -207,7 +207,7 @@ class TrainingRun {
   // No episode of such a live group may sample older weights. A restart forgets these steps, and
   // the learner then overtakes no such group once the limit could matter.
   std::map<GroupId, uint64_t> oldest_steps_;
-  std::string trained_model_ = TrainedModelOf(added_.spec);
+  std::optional<std::string> trained_model_ = TrainedModelOf(added_.spec);
   std::optional<ClusterRoom> room_;
   std::vector<uint64_t> consumed_groups_;  // An earlier run has consumed these, ascending.
   // These hold the tasks of the live groups, if the run has an archive.

@@ -23,11 +23,13 @@ void ShareServers(ClusterState& state) {
     if (!worker.leaving) evaluations += static_cast<int64_t>(worker.credits(Credit::kCommon));
   std::map<std::string, int64_t> sampling;
   for (const auto& [id, run] : state.live)
-    if (!run->paused() && run->awaiting_reply() > 0) ++sampling[run->trained_model()];
+    if (run->trained_model() && !run->paused() && run->awaiting_reply() > 0)
+      ++sampling[*run->trained_model()];
   for (const auto& [id, run] : state.live) {
-    const auto load = state.server_loads.find(run->trained_model());
+    if (!run->trained_model()) continue;
+    const auto load = state.server_loads.find(*run->trained_model());
     if (load == state.server_loads.end()) continue;
-    const int64_t runs = std::max(sampling[run->trained_model()], kOversubscription);
+    const int64_t runs = std::max(sampling[load->first], kOversubscription);
     if (run->SetRoom({kOversubscription * load->second.room / runs, evaluations}))
       state.jobs.Touch(id);
   }
@@ -35,7 +37,7 @@ void ShareServers(ClusterState& state) {
 
 void RecordServerLoad(ClusterState& state, const ServerLoad& load) {
   const bool is_new = !state.server_loads.contains(load.model);
-  if (load.model.empty() || (is_new && state.server_loads.size() >= kMaxReportedModels)) return;
+  if (is_new && state.server_loads.size() >= kMaxReportedModels) return;
   const uint32_t before = std::exchange(state.server_loads[load.model], load).room;
   if (is_new || before != load.room) ShareServers(state);
 }

@@ -6,6 +6,7 @@
 #include "common/model/device_time.h"
 #include "common/model/discards.h"
 #include "common/model/policy_kind.h"
+#include "common/model/validation.h"
 #include "coordinator/core/bottleneck.h"
 #include "coordinator/core/cluster_state.h"
 
@@ -18,8 +19,8 @@ constexpr Duration kSurveyPeriod = std::chrono::seconds(1);
 
 // Returns null if the run has no model servers, or if no worker has reported their load.
 const ServerLoad* ReportedLoad(const ClusterState& state, const TrainingRun& run) {
-  if (run.trained_model().empty()) return nullptr;
-  const auto load = state.server_loads.find(run.trained_model());
+  if (!run.trained_model()) return nullptr;
+  const auto load = state.server_loads.find(*run.trained_model());
   return load != state.server_loads.end() && load->second.slots > 0 ? &load->second : nullptr;
 }
 
@@ -40,6 +41,13 @@ bool AwaitsSlowGroup(const TrainingRun& run) {
   });
 }
 
+// Beside training, the learner waits only when the next round is due.
+bool LearnerAwaits(const ValidationRound& round, const TrainingRun& run) {
+  const auto interval = static_cast<uint64_t>(run.spec().validation->every_steps);
+  return !ValidatesBesideTraining(run.spec()) ||
+         run.line.newest().step >= round.version.step + interval;
+}
+
 }  // namespace
 
 void ThroughputMonitor::Sample(const ClusterState& state) {
@@ -51,16 +59,17 @@ void ThroughputMonitor::Sample(const ClusterState& state) {
     const TrainingRun& run = *state.live.at(id);
     const Algorithm& algorithm = run.spec().algorithm;
     const ValidationRound* round = run.validation.running();
+    const bool validating = round != nullptr && LearnerAwaits(*round, run);
     // No setting avoids the first round, so the measurement starts after it.
-    if (round != nullptr && round->version.step == 0)
+    if (validating && run.line.newest().step == 0)
       monitored.meter.EndStep(state.now, round->version, CountsOf(run));
     const ServerLoad* load = ReportedLoad(state, run);
     const AdmissionLimit limit = run.limit();
     const RunMoment moment{
         .limit = limit,
-        .has_servers = !run.trained_model().empty(),
+        .has_servers = run.trained_model().has_value(),
         .blocked = IsBlocked(state, run),
-        .validating = round != nullptr,
+        .validating = validating,
         .awaits_slow_group = limit == AdmissionLimit::kBatchesWaiting && AwaitsSlowGroup(run),
         .budget_admitted = run.spent(),
         .staleness_at_maximum =

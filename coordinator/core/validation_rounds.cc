@@ -58,6 +58,14 @@ bool HasNewestWeights(const ValidationRound& round, const VersionLine& line) {
   return line.Lag(round.version) == std::optional<uint64_t>(0);
 }
 
+bool IsOnLine(const PolicyVersion& version, const VersionLine& line) {
+  return version <= line.newest() && line.Lag(version).has_value();
+}
+
+bool AreSameWeights(const PolicyVersion& one, const PolicyVersion& other, const VersionLine& line) {
+  return one.step == other.step && IsOnLine(one, line) && IsOnLine(other, line);
+}
+
 }  // namespace
 
 ValidationRounds::ValidationRounds(RunId run, std::optional<ValidationSettings> settings,
@@ -109,14 +117,18 @@ WeightsValidated ValidationRounds::VerdictOn(const PolicyVersion& version) const
 std::optional<WeightsValidated> ValidationRounds::Answer(const ValidateWeights& request,
                                                          const VersionLine& line) const {
   const ValidationRound* last = FindComplete(static_cast<uint32_t>(rounds_.size()));
-  if (last == nullptr || request.version != line.newest() || !HasNewestWeights(*last, line))
-    return std::nullopt;
+  if (last == nullptr || !AreSameWeights(last->version, request.version, line)) return std::nullopt;
   return VerdictOn(request.version);
 }
 
-bool ValidationRounds::Start(const ValidateWeights& request, const VersionLine& line) {
-  if (!settings_ || running() != nullptr || request.version != line.newest() ||
-      Answer(request, line))
+bool ValidationRounds::Start(const ValidateWeights& request, const VersionLine& line,
+                             bool beside_training) {
+  const bool can_be_sampled =
+      beside_training ? IsOnLine(request.version, line) : request.version == line.newest();
+  if (!settings_ || running() != nullptr || !can_be_sampled) return false;
+  if (const ValidationRound* last = FindComplete(static_cast<uint32_t>(rounds_.size()));
+      last != nullptr && IsOnLine(last->version, line) &&
+      last->version.step >= request.version.step)
     return false;
   // The round competes with the checkpoint that the learner really has, which may be older than the
   // last verdict if the learner lost files.
@@ -178,6 +190,12 @@ bool ValidationRounds::Abandon() {
 
 bool ValidationRounds::AbandonIfWeightsLost(const VersionLine& line) {
   return running() != nullptr && !HasNewestWeights(rounds_.back(), line) && Abandon();
+}
+
+bool ValidationRounds::AbandonIfNotServed(const WeightsAnnouncement& announced) {
+  const ValidationRound* round = running();
+  if (round == nullptr || announced.version <= round->version) return false;
+  return !(announced.validated && announced.validated->version == round->version) && Abandon();
 }
 
 }  // namespace warpsmith

@@ -1,9 +1,9 @@
 // The validation rounds of one run: which held-out task is admitted next, the running scores, and
 // which round has the best checkpoint.
 //
-// The learner asks for a round and trains no further until the round is complete and durable. All
-// episodes of a round are therefore sampled from the same weights. Only the last round can be
-// running. Pure; not shared among threads.
+// All episodes of a round are sampled from the same weights. Until the round is complete and
+// durable, the learner either trains no further or keeps serving those weights
+// (ValidatesBesideTraining). Only the last round can be running. Pure; not shared among threads.
 #pragma once
 
 #include <cstddef>
@@ -40,9 +40,10 @@ class ValidationRounds {
   // Returns the reply to a request whose weights have a complete round.
   [[nodiscard]] std::optional<WeightsValidated> Answer(const ValidateWeights& request,
                                                        const VersionLine& line) const;
-  // Starts a round and returns true, unless one is running, the weights have been validated, or
-  // they are not the newest.
-  [[nodiscard]] bool Start(const ValidateWeights& request, const VersionLine& line);
+  // Starts a round and returns true, unless one is running, these or later weights have been
+  // validated, or the weights cannot be sampled. Without `beside_training`, only the newest can.
+  [[nodiscard]] bool Start(const ValidateWeights& request, const VersionLine& line,
+                           bool beside_training = false);
 
   // Returns the position of the next task to admit, of `tasks` in all.
   [[nodiscard]] std::optional<uint32_t> NextTask(size_t tasks) const;
@@ -55,6 +56,8 @@ class ValidationRounds {
   // These return whether they abandoned a round. The caller must then cancel its episodes.
   [[nodiscard]] bool Abandon();
   [[nodiscard]] bool AbandonIfWeightsLost(const VersionLine& line);
+  // This takes the place of the previous function in a run that validates beside training.
+  [[nodiscard]] bool AbandonIfNotServed(const WeightsAnnouncement& announced);
 
  private:
   // Returns null unless the round exists and is complete.

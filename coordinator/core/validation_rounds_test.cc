@@ -106,6 +106,32 @@ TEST_F(Rounds, OnlyAHigherRewardOfAMostlyUnmaskedRoundReplacesTheBestCheckpoint)
   EXPECT_EQ(rounds.Status()->best->version.step, 5U);
 }
 
+TEST_F(Rounds, BesideTrainingARoundStartsOnEarlierWeightsButALateRequestStartsNone) {
+  line.Advance({1, 7});
+  const ValidateWeights request{RunId(1), {1, 4}};
+  EXPECT_FALSE(rounds.Start(request, line));
+  EXPECT_FALSE(rounds.Start({RunId(1), {1, 8}}, line, true));
+  ASSERT_TRUE(rounds.Start(request, line, true));
+  rounds.AdmitTask(1);
+  EXPECT_EQ(rounds.EndEpisode(0)->version, request.version);
+  line.Fork({1, 7}, 2);
+  line.Advance({2, 7});
+  EXPECT_EQ(rounds.Answer(request, line)->round, 1U);
+  EXPECT_FALSE(rounds.Start(request, line, true));
+  EXPECT_FALSE(rounds.Start({RunId(1), {1, 2}}, line, true));
+  EXPECT_FALSE(rounds.Answer({RunId(1), {2, 7}}, line));
+}
+
+TEST_F(Rounds, BesideTrainingARoundEndsOnlyIfTheLearnerNoLongerServesItsWeights) {
+  line.Advance({1, 4});
+  ASSERT_TRUE(rounds.Start({RunId(1), {1, 4}}, line, true));
+  EXPECT_FALSE(rounds.AbandonIfNotServed({.version = {1, 3}}));
+  EXPECT_FALSE(rounds.AbandonIfNotServed({.version = {1, 4}}));
+  EXPECT_FALSE(rounds.AbandonIfNotServed(
+      {.version = {2, 6}, .validated = ValidatedWeights{.version = {1, 4}}}));
+  EXPECT_TRUE(rounds.AbandonIfNotServed({.version = {2, 6}}));
+}
+
 TEST_F(Rounds, ARestartedLearnerGetsTheSameVerdictUnlessItHasLostTheWeights) {
   Play(4, 0, {ScoredStep(Correct{}, 1)});
   EXPECT_FALSE(rounds.Start({RunId(1), {1, 2}}, line));

@@ -1,13 +1,35 @@
 #include "learner/core/validation_gate.h"
 
+#include "common/model/validation.h"
+
 namespace warpsmith {
 
 ValidationGate::ValidationGate(const RunSpec& spec)
-    : every_steps_(spec.validation ? static_cast<uint64_t>(spec.validation->every_steps) : 0) {}
+    : every_steps_(spec.validation ? static_cast<uint64_t>(spec.validation->every_steps) : 0),
+      beside_training_(ValidatesBesideTraining(spec)) {}
+
+bool ValidationGate::IsDue(const PolicyVersion& current, bool last) const {
+  if (every_steps_ == 0 || handled_ == current) return false;
+  return last || current.step % every_steps_ == 0;
+}
 
 bool ValidationGate::Holds(const PolicyVersion& current, bool last) const {
-  if (every_steps_ == 0 || passed_ == current) return false;
-  return last || current.step % every_steps_ == 0;
+  return IsDue(current, last) || (last && aside_);
+}
+
+bool ValidationGate::NeedsSettingAside(const PolicyVersion& current, bool last) const {
+  return beside_training_ && !aside_ && IsDue(current, last);
+}
+
+std::optional<PolicyVersion> ValidationGate::Request(const PolicyVersion& current,
+                                                     bool last) const {
+  if (beside_training_) return aside_;
+  return IsDue(current, last) ? std::optional(current) : std::nullopt;
+}
+
+void ValidationGate::Pass(const PolicyVersion& version) {
+  handled_ = version;
+  aside_.reset();
 }
 
 }  // namespace warpsmith

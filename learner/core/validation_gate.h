@@ -1,6 +1,9 @@
-// Decides when a learner stops training for a validation round: at step 0, at every multiple of the
-// run's interval, and after the last step. Workers sample the newest weights, so a learner that
-// went on would mix versions in one round. Pure.
+// Decides when a learner needs a validation round: at step 0, at every multiple of the run's
+// interval, and after the last step. Pure.
+//
+// Workers sample the newest weights, so a learner that went on would mix versions in one round. A
+// run that validates beside training goes on nevertheless, once the learner has set the round's
+// weights aside. It waits only if that round is still open when the next one is due.
 //
 // The gate has no durable state. A restarted learner asks again, and the coordinator repeats its
 // verdict.
@@ -13,20 +16,32 @@
 
 namespace warpsmith {
 
+// In each function, `last` means that the run has nothing left to train on.
 class ValidationGate {
  public:
   ValidationGate() = default;
   explicit ValidationGate(const RunSpec& spec);
 
-  // Returns whether the learner must wait for a round of its `current` weights. `last` means that
-  // the run has nothing left to train on.
+  // Returns whether the learner must neither train on from its `current` weights nor end the run.
   [[nodiscard]] bool Holds(const PolicyVersion& current, bool last) const;
+  // Returns whether the learner must now set its `current` weights aside, and then call SetAside.
+  [[nodiscard]] bool NeedsSettingAside(const PolicyVersion& current, bool last) const;
+  void SetAside(const PolicyVersion& version) { aside_ = handled_ = version; }
+  // Returns the weights whose round is open beside training.
+  [[nodiscard]] const std::optional<PolicyVersion>& aside() const { return aside_; }
+  // Returns the weights for which the learner must ask for a round.
+  [[nodiscard]] std::optional<PolicyVersion> Request(const PolicyVersion& current, bool last) const;
   // Records that these weights are validated, and kept if they are the best.
-  void Pass(const PolicyVersion& version) { passed_ = version; }
+  void Pass(const PolicyVersion& version);
 
  private:
+  [[nodiscard]] bool IsDue(const PolicyVersion& current, bool last) const;
+
   uint64_t every_steps_ = 0;  // It is 0 if the run has no validation.
-  std::optional<PolicyVersion> passed_;
+  bool beside_training_ = false;
+  std::optional<PolicyVersion>
+      handled_;  // These are the last weights that passed or were set aside.
+  std::optional<PolicyVersion> aside_;
 };
 
 }  // namespace warpsmith

@@ -349,6 +349,7 @@ void CheckpointFolder::Prune(size_t keep) {
     fs::remove_all(WeightsPath(versions_.front()), ignored);
     versions_.erase(versions_.begin());
   }
+  if (versions_.empty()) newest_.reset();
 }
 
 void CheckpointFolder::RemovePublished() const {
@@ -358,6 +359,8 @@ void CheckpointFolder::RemovePublished() const {
 
 Status CheckpointFolder::MarkFinished() {
   RemovePublished();
+  std::error_code ignored;
+  fs::remove_all(ValidatingOf(folder_), ignored);
   return WriteFileAtomically(folder_ / kFinished, "");
 }
 

@@ -6,6 +6,7 @@
 //   published               what workers pull of the newest, a file or a folder of shards; made
 //                           anew at each start
 //   best/                   a folder of this kind with the best checkpoint of a validated run
+//   validating/             another, with the checkpoint whose round is open beside training
 //   finished                the run has ended: whoever finds a run of this number again finds
 //                           another
 // A version is written "incarnation.step". A crash at any byte leaves the checkpoints before it
@@ -69,6 +70,9 @@ class CheckpointFolder {
   static std::filesystem::path PathOf(const std::filesystem::path& directory, RunId run);
   static std::filesystem::path BestOf(const std::filesystem::path& folder) {
     return folder / "best";
+  }
+  static std::filesystem::path ValidatingOf(const std::filesystem::path& folder) {
+    return folder / "validating";
   }
   // These two change nothing in the folder, so a learner may be writing to it meanwhile. The first
   // returns the weights of the newest checkpoint after checking them against its manifest.

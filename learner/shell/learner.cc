@@ -283,19 +283,9 @@ Status Learner::On(const WeightsValidated& message) {
   const auto found = runs_.find(message.run);
   if (found == runs_.end()) return {};
   Run& run = *found->second;
-  const bool idle = run.state == Run::State::kReady || run.state == Run::State::kUnkept;
-  if (!idle || !run.AwaitsValidation() || message.version != run.intake->line().current())
-    return {};
-  if (!message.best) {
-    OnKept(run, message, {});
-    return {};
-  }
-  run.state = Run::State::kKeeping;
-  Submit(run, [this, message](RunTrainer& trainer) -> Work {
-    return [this, message, kept = trainer.KeepAsBest(message.round)](Run& back) {
-      OnKept(back, message, kept);
-    };
-  });
+  if (message.version != run.ValidationRequest()) return {};
+  run.verdict = message;
+  if (run.state == Run::State::kUnkept) run.state = Run::State::kReady;
   return {};
 }
 
@@ -402,6 +392,7 @@ void Learner::OnOpened(Run& run, Result<OpenedRun> opened) {
   run.why_untrained = opened->why_untrained;
   run.best_round = opened->best_round;
   run.facts = opened->facts;
+  if (opened->aside) ServeAside(run, opened->aside->version, opened->aside->published);
   Offer(run, checkpoint.version, opened->published);
 }
 
@@ -415,6 +406,7 @@ void Learner::Offer(Run& run, const PolicyVersion& version,
     run.announcement->context_tokens = run.facts.context_tokens;
     run.announcement->next_group = run.facts.next_group;
     run.announcement->consumed_groups = run.facts.consumed_groups;
+    run.announcement->validated = run.weights_aside;
   }
   weights_.Put(run.order.run, version, std::move(published));
   run.next_announcement = {};
@@ -442,10 +434,14 @@ void Learner::Advance(Run& run) {
   const TrainedLine& line = run.intake->line();
   const bool repeats = run.intake->repeating();
   if (!repeats && !run.announcement) return Open(run);
+  if (run.verdict) return ApplyVerdict(run);
   if (!repeats && !run.intake->saved() &&
       (run.intake->drained() || run.gate.Holds(line.current(), false)))
     return Save(run, RunTrainer::When::kNow);
-  if (run.AwaitsValidation()) return;
+  if (run.AwaitsValidation()) {
+    if (run.gate.NeedsSettingAside(line.current(), run.intake->complete())) SetWeightsAside(run);
+    return;
+  }
   const TrainingWatermark taken = run.intake->taken();
   auto batch = run.intake->Cut();
   if (!batch) {
@@ -556,25 +552,6 @@ void Learner::Report(Run& run, const Checkpoint& checkpoint) {
                                    {"seconds", report.report.seconds}});
     run.reports[report.version] = {std::move(report)};
   }
-}
-
-void Learner::OnKept(Run& run, const WeightsValidated& verdict, const Status& kept) {
-  if (!kept) {
-    LogError("best_checkpoint_not_kept", {{"run", verdict.run}, {"why", kept.error().message}});
-    run.state = Run::State::kUnkept;
-    run.waits = "it cannot keep the best checkpoint: " + kept.error().message;
-    return;
-  }
-  LogInfo("weights_validated", {{"run", verdict.run},
-                                {"version", ToString(verdict.version)},
-                                {"round", verdict.round},
-                                {"best", verdict.best}});
-  if (verdict.best) run.best_round = verdict.round;
-  run.gate.Pass(verdict.version);
-  run.waits.clear();
-  run.next_validation_request = {};
-  run.state = Run::State::kReady;
-  busy_ = true;
 }
 
 std::filesystem::path Learner::FolderOf(RunId run) const {

@@ -110,6 +110,10 @@ class Learner {
   void OnTrained(Run& run, TrainedStep trained);
   // Ends a step or a save, and handles the errors of both.
   void OnSaved(Run& run, const SaveProgress& progress);
+  void SetWeightsAside(Run& run);
+  void ServeAside(Run& run, const PolicyVersion& version,
+                  std::shared_ptr<const PublishedWeights> published);
+  void ApplyVerdict(Run& run);
   void OnKept(Run& run, const WeightsValidated& verdict, const Status& kept);
   // Queues the reports of the steps that a durable checkpoint is the first to hold.
   void Report(Run& run, const Checkpoint& checkpoint);

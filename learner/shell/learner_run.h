@@ -21,7 +21,7 @@ using Executor = std::function<void(std::function<void()> work)>;
 
 struct LearnerRun {
   // kUnopened and kUnsaved: failed in a way that may pass, tried again at next_attempt.
-  // kKeeping writes the best checkpoint. After kUnkept, the next verdict tries that again.
+  // kKeeping applies a round's verdict. After kUnkept, the next verdict tries that again.
   // kPaused: the reward function failed, and RetryStep calls it again.
   enum class State {
     kOpening,
@@ -69,12 +69,18 @@ struct LearnerRun {
   std::optional<TaskPackFetch> task_fetch;  // It precedes the opening.
   TimePoint next_attempt{};
   ValidationGate gate;
+  std::optional<ValidatedWeights> weights_aside;  // They are those of the gate's `aside`.
+  std::optional<WeightsValidated> verdict;        // It waits until the trainer is free.
   uint32_t best_round = 0;
   TimePoint next_validation_request{};
 
   [[nodiscard]] bool AwaitsValidation() const {
     return announcement && intake->saved() &&
            gate.Holds(intake->line().current(), intake->complete());
+  }
+  [[nodiscard]] std::optional<PolicyVersion> ValidationRequest() const {
+    if (!announcement || !(gate.aside() || intake->saved())) return std::nullopt;
+    return gate.Request(intake->line().current(), intake->complete());
   }
 };
 

@@ -38,12 +38,11 @@ void RunReporter::SendDue(LearnerRun& run) const {
   // The reports come first, because the coordinator ignores those of a failed run.
   if (!run.refusal.empty() && now >= run.next_refusal && send(RunRefused{id, run.refusal}))
     run.next_refusal = now + repeat;
-  if (run.AwaitsValidation()) {
-    if (now >= run.next_validation_request &&
-        send(ValidateWeights{id, run.intake->line().current(), run.best_round}))
-      run.next_validation_request = now + repeat;
-    return;
-  }
+  if (const auto version = run.ValidationRequest();
+      version && now >= run.next_validation_request &&
+      send(ValidateWeights{id, *version, run.best_round}))
+    run.next_validation_request = now + repeat;
+  if (run.AwaitsValidation()) return;
   const bool trained = run.announcement && run.intake->complete();
   if (trained && !run.why_untrained.empty())
     run.refusal = run.why_untrained;

@@ -4,6 +4,7 @@
 #include "common/model/known.h"
 #include "common/model/run.h"
 #include "common/model/trained_episodes.h"
+#include "common/model/validation.h"
 #include "common/packs/packing.h"
 #include "common/runtime/log.h"
 #include "common/runtime/sha256.h"
@@ -100,6 +101,7 @@ Status RunTrainer::Load() {
                     "the learner again, and give each coordinator a learner directory of its own");
   }
 
+  if (ValidatesBesideTraining(order_.spec)) RETURN_IF_ERROR(LoadAside(trainer, folder));
   if (!folder.newest()) {
     if (trainer.init) RETURN_IF_ERROR(trainer.init());
     Checkpoint first{.run = order_.run, .version = {incarnation_, 0}, .spec_digest = spec_digest_};
@@ -152,16 +154,55 @@ Result<OpenedRun> RunTrainer::TakeOver() {
                    WhyUntrained(),
                    best_ && best_->newest() ? best_->newest()->validation_round : 0};
   if (trainer_->facts) opened.facts = trainer_->facts();
+  opened.aside = std::exchange(found_aside_, std::nullopt);
   return opened;
 }
 
-Status RunTrainer::KeepAsBest(uint32_t round) {
+Status RunTrainer::LoadAside(const TrainerPort& trainer, const CheckpointFolder& folder) {
+  auto opened = CheckpointFolder::Open(CheckpointFolder::ValidatingOf(path_));
+  if (!opened) return OfFiles(opened.error());
+  for (const std::string& why : opened->broken()) LogError("checkpoint_broken", {{"why", why}});
+  validating_ = std::move(*opened);
+  found_aside_.reset();
+  if (!validating_->newest()) return {};
+  const PolicyVersion version = validating_->newest()->version;
+  // The run may have gone back to an earlier checkpoint.
+  const auto& newest = folder.newest();
+  if (!newest || !TrainedLine(newest->version, newest->ancestors).Contains(version)) {
+    validating_->Prune(0);
+    return {};
+  }
+  if (auto loaded = trainer.load(validating_->WeightsPath(version)); !loaded)
+    return OfFiles(loaded.error());
+  auto published = WriteForWorkers(trainer, *validating_);
+  if (!published) return OfFiles(published.error());
+  found_aside_ = {version, std::move(*published)};
+  return {};
+}
+
+Status RunTrainer::SetNewestAside() {
+  CHECK(folder_ && validating_, "a run that validates beside training is opened first");
+  const Checkpoint& newest = *folder_->newest();
+  if (auto linked = validating_->Link(newest, folder_->WeightsPath(newest.version)); !linked)
+    return OfFiles(linked.error());
+  validating_->Prune(1);
+  return {};
+}
+
+Status RunTrainer::EndRound(const WeightsValidated& verdict) {
   CHECK(folder_ && best_, "a run with validation is opened first");
-  if (best_->newest() && best_->newest()->validation_round == round) return {};
-  Checkpoint checkpoint = *folder_->newest();
-  checkpoint.validation_round = round;
-  RETURN_IF_ERROR(best_->Link(checkpoint, folder_->WeightsPath(checkpoint.version)));
-  best_->Prune(1);
+  const bool is_kept = best_->newest() && best_->newest()->validation_round == verdict.round;
+  if (verdict.best && !is_kept) {
+    const CheckpointFolder& source = validating_ ? *validating_ : *folder_;
+    Checkpoint checkpoint = *source.newest();
+    checkpoint.validation_round = verdict.round;
+    RETURN_IF_ERROR(best_->Link(checkpoint, source.WeightsPath(checkpoint.version)));
+    best_->Prune(1);
+  }
+  if (validating_) {
+    validating_->Prune(0);
+    validating_->RemovePublished();
+  }
   return {};
 }
 

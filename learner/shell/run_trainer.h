@@ -59,6 +59,12 @@ struct TrainerPort {
 };
 using MakeTrainer = std::function<Result<TrainerPort>(const RunSpec&)>;
 
+// These are the weights of a validation round that is open beside training.
+struct WeightsAside {
+  PolicyVersion version;
+  std::shared_ptr<const PublishedWeights> published;
+};
+
 struct OpenedRun {
   Checkpoint checkpoint;                              // durable: where the run goes on
   std::vector<CheckpointDurable> unacknowledged;      // told again, of this and of earlier lives
@@ -67,6 +73,7 @@ struct OpenedRun {
   uint32_t best_round = 0;                 // the validation round of the best checkpoint; 0: none
   std::vector<CheckpointDurable> repeats;  // the journal's steps after the checkpoint
   SamplerFacts facts = {};
+  std::optional<WeightsAside> aside = {};
 };
 
 struct StepJob {
@@ -124,9 +131,11 @@ class RunTrainer {
   // Returns the state of the checkpoints together with `status`. It needs a successful Open.
   [[nodiscard]] SaveProgress Progress(Status status) const;
 
-  // Makes the newest checkpoint the run's best, durably, and then removes the previous best. A
-  // failed or repeated call changes nothing.
-  [[nodiscard]] Status KeepAsBest(uint32_t round);
+  // Keeps the newest checkpoint, durably, until EndRound.
+  [[nodiscard]] Status SetNewestAside();
+  // Makes the round's checkpoint the run's best, durably, if the verdict says so, and then removes
+  // the previous best. A failed or repeated call changes nothing.
+  [[nodiscard]] Status EndRound(const WeightsValidated& verdict);
 
   // After Open.
   const CheckpointFolder& folder() const { return *folder_; }
@@ -137,6 +146,9 @@ class RunTrainer {
   // These are the two parts of Open.
   [[nodiscard]] Status Load();
   Result<OpenedRun> TakeOver();
+  // Publishes the checkpoint that an earlier process set aside, which changes the trainer's
+  // weights.
+  [[nodiscard]] Status LoadAside(const TrainerPort& trainer, const CheckpointFolder& folder);
   // Restores lost weights from the newest checkpoint and the unsaved batches.
   [[nodiscard]] Status Recover();
   // Commits the checkpoint that is being written if the trainer has finished it.
@@ -161,7 +173,9 @@ class RunTrainer {
   MakeTrainer make_trainer_;
   std::string spec_digest_;
   std::optional<CheckpointFolder> folder_;
-  std::optional<CheckpointFolder> best_;  // Only a run with validation has it.
+  std::optional<CheckpointFolder> best_;        // Only a run with validation has it.
+  std::optional<CheckpointFolder> validating_;  // Only a run that validates beside training has it.
+  std::optional<WeightsAside> found_aside_;     // Open passes it on.
   std::optional<TrainerPort> trainer_;
   std::optional<std::pair<PolicyVersion, StepOutcome>> trained_;  // not in the journal yet
   std::deque<std::shared_ptr<const StepJob>> unsaved_;  // the steps after the newest checkpoint

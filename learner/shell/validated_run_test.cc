@@ -1,6 +1,7 @@
 // The learner with a run that has validation.
 #include <gmock/gmock.h>
 
+#include "common/model/policy_kind.h"
 #include "learner/shell/testing_story.h"
 
 namespace warpsmith {
@@ -85,6 +86,75 @@ TEST_F(ValidatedRun, WaitsWhileItCannotKeepTheBestCheckpoint) {
   Validate({1, 0}, 1, true);
   EXPECT_EQ(BestWeights(), "start\n");
   EXPECT_EQ(reports.size(), 1U);
+}
+
+class ValidatedAdapter : public ValidatedRun {
+ protected:
+  ValidatedAdapter() { spec.policy = kTrainedLlm; }
+  // Returns the digest of what a puller would download, or "none".
+  std::string Served(PolicyVersion version) {
+    const auto published = weights.Ask(run, version);
+    return published ? published->digests.sha256 : "none";
+  }
+};
+
+TEST_F(ValidatedAdapter, TrainsOnDuringARoundUntilTheNextIsDue) {
+  WorkersFinishGroups(10);
+  EXPECT_EQ(LastRequest(), (ValidateWeights{run, {1, 0}, 0}));
+  EXPECT_EQ(reports.size(), 2U);
+  EXPECT_EQ(Heard<WeightsAnnouncement>().back().validated->version, (PolicyVersion{1, 0}));
+  const std::string second = WeightsOf({1, 2});
+  Validate({1, 0}, 1, true);
+  EXPECT_EQ(BestWeights(), "start\n");
+  EXPECT_EQ(reports.size(), 4U);
+  Validate({1, 2}, 2, true);
+  EXPECT_EQ(BestWeights(), second);
+  RunCloses();
+  Validate({1, 4}, 3, false);
+  EXPECT_FALSE(trained_version);
+  Validate({1, 5}, 4, false);
+  EXPECT_EQ(trained_version, (PolicyVersion{1, 5}));
+  EXPECT_EQ(BestWeights(), second);
+}
+
+TEST_F(ValidatedAdapter, ServesAndKeepsTheWeightsOfAnOpenRoundAcrossPruningAndARestart) {
+  spec.validation->every_steps = 100;
+  ASSERT_TRUE(Passes());
+  const std::string first = Served({1, 0});
+  ASSERT_NE(first, "none");
+  WorkersFinishGroups(20);
+  ASSERT_TRUE(Passes(200));
+  ASSERT_EQ(reports.size(), 10U);
+  EXPECT_EQ(WeightsOf({1, 0}), "none");
+  EXPECT_EQ(Served({1, 0}), first);
+
+  const std::string newest = WeightsOf({1, 10});
+  weights.Drop(run);
+  LearnerStarts();
+  EXPECT_EQ(LastRequest().version, (PolicyVersion{1, 0}));
+  const WeightsAnnouncement announced = Heard<WeightsAnnouncement>().back();
+  EXPECT_EQ(announced.version, (PolicyVersion{2, 10}));
+  EXPECT_EQ(announced.validated->sha256, first);
+  EXPECT_EQ(Served({1, 0}), first);
+  Validate({1, 0}, 1, true);
+  EXPECT_EQ(BestWeights(), "start\n");
+  WorkersFinishGroups(2);
+  ASSERT_TRUE(Passes());
+  EXPECT_THAT(WeightsOf({2, 11}), testing::StartsWith(newest));
+  EXPECT_FALSE(Heard<WeightsAnnouncement>().back().validated);
+}
+
+TEST_F(ValidatedAdapter, WaitsWhileItCannotSetTheWeightsAside) {
+  Validate({1, 0}, 1, true);
+  const auto aside = CheckpointFolder::ValidatingOf(RunFolder());
+  std::filesystem::remove_all(aside);
+  WorkersFinishGroups(6);
+  EXPECT_EQ(LastRequest().version, (PolicyVersion{1, 0}));
+  EXPECT_EQ(reports.size(), 2U);
+  EXPECT_FALSE(Heard<RunWaits>().empty());
+  std::filesystem::create_directory(aside);
+  EXPECT_EQ(LastRequest().version, (PolicyVersion{1, 2}));
+  EXPECT_EQ(reports.size(), 3U);
 }
 
 }  // namespace

@@ -232,7 +232,7 @@ void AgentSession::CallModel(AgentEndpoint::Request request) {
     };
   run_.sampler->Send(
       {question_->id, question_->oldest_version, replicas_, std::move(prompt), run_.dialect,
-       request.api_headers, std::move(observer), cached_replica_},
+       request.api_headers, std::move(observer), cached_replica_, question_->exact_version},
       [post](Result<ModelSampler::Sample> sample) {
         post([&](Mailbox::CallProgress& progress) { progress.sample = std::move(sample); });
       });
@@ -359,7 +359,7 @@ void AgentSession::Conclude() {
 Generation AgentSession::Action(NextMove next) {
   PolicyVersion version = question_->oldest_version;
   if (run_.sampler != nullptr && !trajectory_.version())
-    version = run_.sampler->VersionFor(replicas_, version).value_or(version);
+    version = run_.sampler->VersionFor(replicas_, *question_).value_or(version);
   return trajectory_.Action(std::move(next), version);
 }
 

@@ -192,7 +192,7 @@ void LlmPolicy::Ask(const AskMove& question) {
     request.failures_before = desk_->failures;
     if (sampler_->is_trained() && !question.demonstration.empty()) {
       Generation move;
-      if (const auto version = sampler_->VersionFor(episode.replicas, question.oldest_version)) {
+      if (const auto version = sampler_->VersionFor(episode.replicas, question)) {
         move = DemonstrationOf(question.demonstration);
         move.versions = {{0, *version}};
       }
@@ -205,7 +205,8 @@ void LlmPolicy::Ask(const AskMove& question) {
                   .oldest = question.oldest_version,
                   .replicas = episode.replicas,
                   .prompt = request.prompt,
-                  .cached = episode.cached},
+                  .cached = episode.cached,
+                  .exact_version = question.exact_version},
                  [desk = desk_, request](Result<ModelSampler::Sample> sample) {
                    const std::lock_guard lock(desk->mutex);
                    Answered(*desk, request, std::move(sample));
@@ -220,7 +221,7 @@ std::string_view LlmPolicy::Episode::ShownStarter() const {
 Generation LlmPolicy::StarterMove(const Episode& episode, const AskMove& question) {
   Generation move;
   if (sampler_->is_trained()) {
-    const auto version = sampler_->VersionFor(episode.replicas, question.oldest_version);
+    const auto version = sampler_->VersionFor(episode.replicas, question);
     // A move of version 0.0 makes the worker load the run's weights and ask again.
     if (!version) return move;
     move.versions = {{0, *version}};
@@ -256,7 +257,6 @@ void LlmPolicy::Finish(Desk& desk, const Request& request, Result<Generation> mo
     move->system = request.prompt.system;
     move->user = request.prompt.user;
     episode.texts.Compress(*move);
-    // A coordinator of release 0.2, which has no trained models, would drop the shared prefix.
     if (desk.is_trained) episode.tokens.Compress(*move);
     episode.attempts.Add(*move);
   }

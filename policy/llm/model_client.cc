@@ -225,7 +225,6 @@ std::optional<ServerLoad> ModelClient::LoadOf(const ModelServer& server) {
   if (pool == pools_.end()) return std::nullopt;
   ServerLoad load = pool->second.Load(static_cast<size_t>(std::ranges::count_if(
       unsent_, [&](const auto& unsent) { return unsent.second->server == &server; })));
-  load.model = server.name;
   return load;
 }
 

@@ -115,7 +115,6 @@ TEST_F(ModelClientTest, FindsTheSlotsOfAServer) {
     Reply(server);
     Ask({0});
   }
-  EXPECT_EQ(Load().model, "m");
   EXPECT_EQ(Load().room, 7U);
 }
 

@@ -67,7 +67,9 @@ Result<const AgentEntry*> ModelRoom::Agent(const std::string& name) const {
 std::optional<ServerLoad> ModelRoom::LoadOf(const PolicySpec& spec) {
   if (spec.kind != kTrainedLlm) return std::nullopt;
   const Result<const ModelServer*> server = Find(WordOf(spec, "model"));
-  return server ? client_.LoadOf(**server) : std::nullopt;
+  std::optional<ServerLoad> load = server ? client_.LoadOf(**server) : std::nullopt;
+  if (load) load->model = WordOf(spec, "model");  // The coordinator knows only the run's word.
+  return load;
 }
 
 std::string ModelRoom::UpdateFailure(const ModelServer& server) const {

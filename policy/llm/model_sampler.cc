@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <mutex>
-#include <set>
 #include <utility>
 
 #include "common/model/policy_kind.h"
@@ -59,6 +59,23 @@ std::vector<VersionSpan> SampledVersions(const ModelAnswer& answer,
   const auto* reply = std::get_if<ModelReply>(&answer);
   if (reply == nullptr || asked.kind == WeightsKind::kAdapter) return {{0, asked.version}};
   return TokenVersions(*reply, asked).value_or(std::vector<VersionSpan>());
+}
+
+// Returns what a puller needs to load this version, if the learner's newest announcement covers it.
+// The result is the same for all announcements of one learner, and it keeps no other adapter
+// loaded.
+std::optional<WeightsAnnouncement> AnnouncementOf(const PolicyVersion& version,
+                                                  WeightsAnnouncement newest) {
+  newest.staleness = 0;
+  const std::optional<ValidatedWeights> validated = std::exchange(newest.validated, std::nullopt);
+  if (newest.version == version) return newest;
+  if (!validated || validated->version != version) return std::nullopt;
+  newest.version = version;
+  newest.size_bytes = validated->size_bytes;
+  newest.sha256 = validated->sha256;
+  newest.checksums_sha256 = validated->checksums_sha256;
+  newest.files = validated->files;
+  return newest;
 }
 
 // `cached_tokens` are a part of `prompt_tokens`.
@@ -125,9 +142,13 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
     if (!open.contains(request.id)) return;
     std::vector<size_t> replicas = request.replicas;
     if (weights != nullptr) {
-      if (recheck) weights->Recheck();
-      weights->KeepAlive();
-      auto route = weights->RouteFor(replicas, request.oldest);
+      if (request.exact_version && !FollowValidated(request.oldest))
+        return waiting.push_back(std::move(pending));
+      PushedWeights& pushed = request.exact_version ? *validated_weights : *weights;
+      if (recheck) pushed.Recheck();
+      pushed.KeepAlive();
+      auto route = pushed.RouteFor(
+          replicas, request.exact_version ? std::nullopt : std::optional(request.oldest));
       if (!route || !route->problem.empty()) {
         lock.unlock();
         return Finish(pending, route ? Fail(ErrorCode::kUnavailable, route->problem)
@@ -158,6 +179,15 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
                [self = shared_from_this(), pending](ModelAnswer answer, int timeouts) {
                  self->Answered(pending, std::move(answer), timeouts);
                });
+  }
+
+  // Returns false if the learner has announced other weights only. It needs the lock.
+  bool FollowValidated(const PolicyVersion& version) {
+    if (!newest) return true;  // The route is empty, so the request ends with kNotFound.
+    const std::optional<WeightsAnnouncement> wanted = AnnouncementOf(version, *newest);
+    if (!wanted) return false;
+    if (std::exchange(validated, wanted) != wanted) validated_weights->Follow(*wanted);
+    return true;
   }
 
   void DispatchWaiting() {
@@ -198,10 +228,12 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
 
   const ModelServer& server;
   ModelClient& client;
-  std::mutex mutex;                  // guards what follows
-  PushedWeights* weights = nullptr;  // It is valid while any request is open.
-  std::set<uint64_t> open;
-  std::vector<Pending> waiting;  // for a replica to load the weights
+  std::mutex mutex;                                      // guards what follows
+  PushedWeights* weights = nullptr;                      // It is valid while any request is open.
+  PushedWeights* validated_weights = nullptr;            // It is valid whenever `weights` is.
+  std::optional<WeightsAnnouncement> newest, validated;  // These two objects follow them.
+  std::map<uint64_t, bool> open;  // The value is the request's exact_version.
+  std::vector<Pending> waiting;   // for a replica to load the weights
 };
 
 ModelSampler::ModelSampler(const PolicySpec& spec, const ModelServer& server, ModelClient& client)
@@ -223,11 +255,14 @@ ModelSampler::ModelSampler(const PolicySpec& spec, const ModelServer& server, Mo
   requests_->weights =
       &weights_.emplace(server.replicas.size(), std::bind_front(PushTo, std::cref(server)),
                         [requests = requests_] { requests->DispatchWaiting(); });
+  requests_->validated_weights = &validated_weights_.emplace(
+      server.replicas.size(), std::bind_front(PushTo, std::cref(server)),
+      [requests = requests_] { requests->DispatchWaiting(); });
 }
 
 ModelSampler::~ModelSampler() {
   const std::lock_guard lock(requests_->mutex);
-  for (const uint64_t id : std::exchange(requests_->open, {})) requests_->client.Drop(id);
+  for (const auto& [id, exact] : std::exchange(requests_->open, {})) requests_->client.Drop(id);
   requests_->waiting.clear();
 }
 
@@ -242,7 +277,7 @@ ModelRequest ModelSampler::Settings(uint64_t seed) const {
 void ModelSampler::Send(Request request, Done done) {
   {
     const std::lock_guard lock(requests_->mutex);
-    requests_->open.insert(request.id);
+    requests_->open[request.id] = request.exact_version;
   }
   requests_->Dispatch({std::move(request), std::move(done)}, false);
 }
@@ -256,17 +291,27 @@ void ModelSampler::Drop(uint64_t id) {
 
 void ModelSampler::Follow(const WeightsAnnouncement& weights) {
   if (!sets_context_ && weights.context_tokens > 0) context_tokens_ = weights.context_tokens;
-  if (weights_) weights_->Follow(weights);
+  if (!weights_) return;
+  {
+    const std::lock_guard lock(requests_->mutex);
+    requests_->newest = weights;
+  }
+  weights_->Follow(weights);
 }
 
 void ModelSampler::KeepAlive() {
   const std::lock_guard lock(requests_->mutex);
-  if (weights_ && !requests_->open.empty()) weights_->KeepAlive();
+  if (!weights_ || requests_->open.empty()) return;
+  weights_->KeepAlive();
+  if (std::ranges::any_of(requests_->open, [](const auto& request) { return request.second; }))
+    validated_weights_->KeepAlive();
 }
 
 std::optional<PolicyVersion> ModelSampler::VersionFor(const std::vector<size_t>& replicas,
-                                                      PolicyVersion oldest) const {
-  const auto route = weights_ ? weights_->RouteFor(replicas, oldest) : std::nullopt;
+                                                      const AskMove& question) const {
+  if (question.exact_version) return question.oldest_version;
+  const auto route =
+      weights_ ? weights_->RouteFor(replicas, question.oldest_version) : std::nullopt;
   return route ? std::optional(route->weights.version) : std::nullopt;
 }
 

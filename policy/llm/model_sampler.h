@@ -13,6 +13,7 @@
 #include "common/base/result.h"
 #include "policy/llm/model_room.h"
 #include "policy/llm/pushed_weights.h"
+#include "schema/child.h"
 #include "schema/run.h"
 
 namespace warpsmith {
@@ -35,6 +36,7 @@ class ModelSampler {
     std::vector<std::string> headers = {};
     CallObserver observer = {};
     CachedReplica cached = {};
+    bool exact_version = false;  // The reply must not come from newer weights than `oldest` either.
   };
   struct Sample {
     ModelAnswer answer;
@@ -67,7 +69,7 @@ class ModelSampler {
   void KeepAlive();
   // Returns the version that a request would use now, or nothing before the first Follow.
   [[nodiscard]] std::optional<PolicyVersion> VersionFor(const std::vector<size_t>& replicas,
-                                                        PolicyVersion oldest) const;
+                                                        const AskMove& question) const;
 
  private:
   struct Pending;
@@ -79,6 +81,7 @@ class ModelSampler {
   std::atomic<int64_t> context_tokens_;
   const std::shared_ptr<Requests> requests_;  // The client's thread may use it after this is gone.
   std::optional<PushedWeights> weights_;
+  std::optional<PushedWeights> validated_weights_;  // for requests with an exact version
 };
 
 }  // namespace warpsmith

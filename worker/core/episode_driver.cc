@@ -16,6 +16,7 @@ namespace {
 constexpr long kPagesAtOnce = 4;  // of steps or archives that only the coordinator has
 
 PolicyVersion OldestAllowed(const EpisodeJob& job) {
+  if (job.exact_version) return *job.exact_version;
   const PolicyVersion& newest = job.min_version;
   return {newest.incarnation, newest.step - std::min<uint64_t>(newest.step, job.slack_steps)};
 }
@@ -177,6 +178,7 @@ void EpisodeDriver::Poll() {
     if (const uint32_t turn = work.episode.done().evaluations; turn < work.job.demonstration.size())
       question.demonstration = work.job.demonstration[turn];
     question.oldest_version = OldestAllowed(work.job);
+    question.exact_version = work.job.exact_version.has_value();
     question.submits_starter = SubmitsStarter(work);
     work.episode.Asked();
     state_.desk.MoveAsked(state_.now, question.id, job->id);

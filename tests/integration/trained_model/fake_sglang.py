@@ -4,6 +4,7 @@ Statuses and messages are those of the real server, which tests/servers compares
 replies are fixed texts with made-up token ids.
 """
 
+import contextlib
 import http.server
 import json
 import threading
@@ -42,7 +43,21 @@ class FakeSglang(http.server.ThreadingHTTPServer):
         self.sampled_with = []
         self.most_loads = None
         self.rewards_differ = True
+        self.held_text, self.held_adapters, self.released = None, [], threading.Event()
         threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    @contextlib.contextmanager
+    def holding(self, text):
+        """Delays the requests that contain `text`, and yields the adapters that answer them."""
+        self.held_text, self.held_adapters = text, []
+        self.released.clear()
+        try:
+            yield self.held_adapters
+        finally:
+            self.released.set()
+
+    def is_held(self, body):
+        return self.held_text is not None and self.held_text in json.dumps(body.get("messages"))
 
     def answer(self, path, key, body):
         admin = path in ADMIN_ROUTES or path in PAUSE_ROUTES
@@ -96,6 +111,8 @@ class FakeSglang(http.server.ThreadingHTTPServer):
             message = f"Got LoRA adapter that has never been loaded: {adapter}"
             return 400, {"object": "error", "message": message, "code": 400}
         self.sampled_with.append(adapter)
+        if self.is_held(body):
+            self.held_adapters.append(adapter)
         self.stop_ids = body.get("stop_token_ids")
         writes_kernel = self.rewards_differ and body.get("seed", 0) % 2
         choice = {
@@ -116,6 +133,8 @@ class FakeSglang(http.server.ThreadingHTTPServer):
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         body = json.loads(self.rfile.read(int(self.headers.get("Content-Length", 0))) or "{}")
+        if self.server.is_held(body):
+            self.server.released.wait()
         with self.server.lock:
             status, reply = self.server.answer(self.path, self.headers["Authorization"], body)
         self.send_response(status)

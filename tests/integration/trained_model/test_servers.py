@@ -3,6 +3,7 @@
 import re
 import subprocess
 
+import yaml
 from conftest import PROGRAM
 from fake_sglang import ADMIN_KEY, NO_ADMIN_KEY
 from transformers import AutoTokenizer
@@ -100,3 +101,23 @@ def test_full_an_adapter_run_gets_the_base_model_back(cluster):
     first = cluster.finish(cluster.submit(32, {"model": "replicated"}))["steps"][0]
     assert first["sampler_gap"] < 1e-4
     assert "base_restored" in (cluster.state / "logs/puller-replicated.log").read_text()
+
+
+def test_an_adapter_run_trains_on_while_a_round_samples_one_version(cluster, sglang):
+    suite = yaml.safe_load((cluster.folder / "two.yaml").read_text())
+    suite["suite"] = "unseen"
+    for task in suite["tasks"]:
+        task["reference"] = task["reference"].replace("return ", "return 1.0 * ")
+    (cluster.folder / "unseen.yaml").write_text(yaml.safe_dump(suite, sort_keys=False))
+    spec = yaml.safe_load((cluster.folder / cluster.run_file(24, SGLANG, turns=2)).read_text())
+    spec["validation"] = {"suites": ["unseen.yaml"], "every_steps": 100, "samples": 1}
+    with sglang.holding("1.0 * ") as held:
+        [run] = cluster.submit_recipe(spec)
+        await_("the last step", lambda: cluster.client.run(run)["version"]["step"] == 3)
+        assert cluster.client.run(run)["validation"]["running"]["version"]["step"] == 0
+        with sglang.lock:
+            sglang.adapters.clear()  # The server has restarted.
+    rounds = cluster.finish(run)["validations"]
+    assert [(one["version"]["step"], one["evaluations"]) for one in rounds] == [(0, 4), (3, 4)]
+    steps = [int(name.rpartition(".")[2]) for name in held]
+    assert steps == [0] * 4 + [3] * 4
