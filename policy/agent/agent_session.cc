@@ -80,6 +80,7 @@ AgentSession::AgentSession(AgentRun& run, AgentLaunch launch, WorkspaceRules rul
 
 AgentSession::~AgentSession() {
   mailbox_->Post([](Mailbox::Mail& mail) { mail.closed = true; });
+  if (run_.sampler != nullptr) run_.sampler->EndEpisode(*cached_replica_);
 }
 
 void AgentSession::Tell(std::span<const Step> steps) {

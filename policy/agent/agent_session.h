@@ -91,7 +91,7 @@ class AgentSession {
   const AgentLaunch launch_;  // Its workspace lacks the attempts.
   const WorkspaceRules rules_;
   const std::vector<size_t> replicas_;
-  const CachedReplica cached_replica_ = std::make_shared<std::optional<size_t>>();
+  const CachedReplica cached_replica_ = std::make_shared<EpisodeCache>(true);
   const std::optional<ParentKernel> parent_;
   const std::shared_ptr<Mailbox> mailbox_;  // The model client's thread may use it later.
   AgentTrajectory trajectory_;

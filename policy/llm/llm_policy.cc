@@ -95,11 +95,13 @@ void LlmPolicy::Open(uint64_t episode, const Task& task, const DeviceFacts& devi
   const std::lock_guard lock(desk_->mutex);
   std::vector<size_t> open(server_ ? (*server_)->replicas.size() : 1);
   for (const auto& [id, other] : desk_->episodes) ++open[other.replicas.front()];
-  desk_->episodes[episode] = {.task = &task,
-                              .device = device,
-                              .replicas = RankReplicas(task.id.value(), open),
-                              .generated = std::move(generated),
-                              .starter = shows_starter_ ? std::string_view(task.starter) : ""};
+  Episode& opened =
+      desk_->episodes[episode] = {.task = &task,
+                                  .device = device,
+                                  .replicas = RankReplicas(task.id.value(), open),
+                                  .generated = std::move(generated),
+                                  .starter = shows_starter_ ? std::string_view(task.starter) : ""};
+  opened.cached = std::make_shared<EpisodeCache>(!tools_.empty());
 }
 
 void LlmPolicy::ShowArchive(uint64_t episode, std::span<const ArchivedKernel> archive) {
@@ -309,13 +311,12 @@ void LlmPolicy::Work() {
 
 void LlmPolicy::Close(uint64_t episode) {
   std::erase_if(awaiting_starter_, [&](const AskMove& move) { return move.episode == episode; });
-  uint64_t asked = 0;
-  {
-    const std::lock_guard lock(desk_->mutex);
-    const auto found = desk_->episodes.extract(episode);
-    if (!found.empty()) asked = found.mapped().asked;
-  }
-  if (asked != 0) sampler_->Drop(asked);
+  std::unique_lock lock(desk_->mutex);
+  const auto found = desk_->episodes.extract(episode);
+  lock.unlock();
+  if (found.empty() || !sampler_) return;
+  if (found.mapped().asked != 0) sampler_->Drop(found.mapped().asked);
+  sampler_->EndEpisode(*found.mapped().cached);
 }
 
 Status LlmPolicy::Load(const std::string&, PolicyVersion) {

@@ -50,7 +50,7 @@ class LlmPolicy : public Policy {
     TokenContext tokens;
     PromptTexts texts;
     std::vector<size_t> replicas;  // in order of preference, for all of its turns
-    CachedReplica cached = std::make_shared<std::optional<size_t>>();
+    CachedReplica cached;
     std::vector<ArchivedKernel> archive;
     GeneratedStarters::Starter generated;  // It is valid only with `starter: generated`.
     std::string_view starter;              // It is the task's, with `starter: shown`.

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <atomic>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -19,6 +20,7 @@ namespace {
 
 constexpr int kIdleMs = 60'000;  // a new question wakes the thread
 constexpr Duration kLoadPollTimeout = std::chrono::seconds(10);
+constexpr Duration kRecheckKvCache = std::chrono::seconds(5);  // Idle reservations expire.
 constexpr size_t kMostLoadBytes = 16 << 20;
 constexpr Duration kLongestRetryAfter = std::chrono::minutes(5);
 constexpr Duration kAvoidReplica = std::chrono::seconds(10);  // after it was unavailable
@@ -47,7 +49,15 @@ std::vector<std::string> ResponseHeaders(CURL* easy) {
   return lines;
 }
 
+KvReservations::ConversationId NextConversationId() {
+  static std::atomic<KvReservations::ConversationId> last = 0;
+  return ++last;
+}
+
 }  // namespace
+
+EpisodeCache::EpisodeCache(bool extends)
+    : conversation(extends ? std::optional(NextConversationId()) : std::nullopt) {}
 
 struct ModelClient::Question {
   uint64_t id = 0;
@@ -70,6 +80,18 @@ struct ModelClient::Question {
   int timeouts = 0;
   bool has_streamed = false;
 
+  [[nodiscard]] std::optional<KvReservations::ConversationId> conversation() const {
+    return call.cached ? call.cached->conversation : std::nullopt;
+  }
+  // Tells the pool that the try has ended, with a reply or without one.
+  void EndTry(ReplicaPool& pool, const ModelReply* reply) const {
+    pool.Ended(replica_index, reply != nullptr);
+    if (reply != nullptr && call.cached) call.cached->replica = replica_index;
+    if (const auto own = conversation(); own && reply != nullptr)
+      pool.reservations().Replied(Now(), *own, reply->prompt_tokens, reply->tokens);
+    else if (own)
+      pool.reservations().Release(*own);
+  }
   void PassOn(std::string bytes) {
     if (!call.observer.streamed || !IsEventStream(transfer->easy())) return;
     call.observer.streamed(std::exchange(has_streamed, true) ? std::vector<std::string>()
@@ -213,8 +235,20 @@ void ModelClient::Drop(uint64_t id) {
     const auto found = questions_.find(id);
     if (found == questions_.end()) return;
     found->second->dropped = true;
+    if (const auto conversation = found->second->conversation())
+      pools_.at(found->second->server).reservations().Release(*conversation);
     if (unsent_.erase(id) == 0) dropped_.push_back(found->second);
     questions_.erase(found);
+  }
+  curl_multi_wakeup(loop_->multi);
+}
+
+void ModelClient::EndEpisode(const ModelServer& server, const EpisodeCache& cache) {
+  {
+    const std::lock_guard lock(mutex_);
+    const auto pool = pools_.find(&server);
+    if (pool == pools_.end() || !cache.conversation) return;
+    pool->second.reservations().Release(*cache.conversation);
   }
   curl_multi_wakeup(loop_->multi);
 }
@@ -223,9 +257,8 @@ std::optional<ServerLoad> ModelClient::LoadOf(const ModelServer& server) {
   const std::lock_guard lock(mutex_);
   const auto pool = pools_.find(&server);
   if (pool == pools_.end()) return std::nullopt;
-  ServerLoad load = pool->second.Load(static_cast<size_t>(std::ranges::count_if(
+  return pool->second.Load(static_cast<size_t>(std::ranges::count_if(
       unsent_, [&](const auto& unsent) { return unsent.second->server == &server; })));
-  return load;
 }
 
 void ModelClient::EndDropped() {
@@ -236,26 +269,31 @@ void ModelClient::EndDropped() {
   }
 }
 
+bool ModelClient::StartQuestion(TimePoint now, const std::shared_ptr<Question>& question) {
+  ReplicaPool& pool = pools_.at(question->server);
+  const CachedReplica& cached = question->call.cached;
+  const auto conversation = question->conversation();
+  const auto replica = pool.Choose(now, loop_->Candidates(*question, now),
+                                   cached ? cached->replica : std::nullopt, conversation);
+  if (!replica) return false;
+  pool.Started(*replica);
+  if (conversation) pool.reservations().Started(*conversation, *replica);
+  loop_->Begin(question, *replica);
+  return true;
+}
+
 TimePoint ModelClient::StartQuestions() {
   const TimePoint now = Now();
   TimePoint next = TimePoint::max();
-  for (auto unsent = unsent_.begin(); unsent != unsent_.end();) {
-    const std::shared_ptr<Question>& question = unsent->second;
-    ReplicaPool& pool = pools_.at(question->server);
-    std::optional<size_t> replica;
-    if (question->not_before > now)
-      next = std::min(next, question->not_before);
-    else
-      replica = pool.Choose(now, loop_->Candidates(*question, now),
-                            question->call.cached ? *question->call.cached : std::nullopt);
-    if (!replica) {
-      ++unsent;
-      continue;
-    }
-    pool.Started(*replica);
-    loop_->Begin(question, *replica);
-    unsent = unsent_.erase(unsent);
-  }
+  const size_t started = std::erase_if(unsent_, [&](const auto& unsent) {
+    const TimePoint not_before = unsent.second->not_before;
+    if (not_before > now) next = std::min(next, not_before);
+    return not_before <= now && StartQuestion(now, unsent.second);
+  });
+  // Conversations wait in the order of their age, so one that was passed over may be next now.
+  for (auto& [server, pool] : pools_)
+    if (pool.reservations().has_waiting())
+      next = std::min(next, started > 0 ? now : now + kRecheckKvCache);
   return next;
 }
 
@@ -389,8 +427,7 @@ void ModelClient::Run() {
       AfterTry after;
       {
         const std::lock_guard lock(mutex_);
-        pools_.at(&server).Ended(question->replica_index, ended.reply.has_value());
-        if (ended.reply && question->call.cached) *question->call.cached = question->replica_index;
+        question->EndTry(pools_.at(&server), ended.reply ? &*ended.reply : nullptr);
         if (question->dropped) continue;
         const auto replied = replied_.find(question->server);
         after = question->tries->After(

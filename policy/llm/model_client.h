@@ -46,9 +46,19 @@ struct CallObserver {
   std::function<void(int status, Duration wait)> retries = {};
 };
 
-// Holds the replica that served an episode's last request, and so has its prefix in the cache. The
-// episode's requests share it, and only the client's thread uses its value.
-using CachedReplica = std::shared_ptr<std::optional<size_t>>;
+// An episode's requests share this record of where their prefix is cached.
+struct EpisodeCache {
+  // `extends` means that a request usually repeats the last one and its reply, as after a tool
+  // call.
+  explicit EpisodeCache(bool extends);
+
+  const std::optional<KvReservations::ConversationId> conversation;  // It is set if `extends`.
+  std::optional<size_t> replica;  // It served the last request. Only the client's thread uses it.
+  // The last request used this adapter. Only ModelSampler uses these, under its lock.
+  std::optional<WeightsAnnouncement> adapter;
+  std::shared_ptr<const void> adapter_pin;
+};
+using CachedReplica = std::shared_ptr<EpisodeCache>;
 
 struct ReplicaCall {
   const Dialect* dialect = nullptr;
@@ -77,6 +87,8 @@ class ModelClient {
            ReplicaCall call, Done done);
   // Its answer is not called once this has returned, unless it is being called just now.
   void Drop(uint64_t id);
+  // Frees the episode's room in the server's KV cache. Thread-safe.
+  void EndEpisode(const ModelServer& server, const EpisodeCache& cache);
   // Returns nothing before the server's first question. Thread-safe.
   [[nodiscard]] std::optional<ServerLoad> LoadOf(const ModelServer& server);
 
@@ -88,6 +100,7 @@ class ModelClient {
   // These need `mutex_`. The first two return when they are next due.
   TimePoint StartQuestions();
   TimePoint StartPolls();
+  [[nodiscard]] bool StartQuestion(TimePoint now, const std::shared_ptr<Question>& question);
   void EndDropped();
   void EndPoll(void* easy, bool answered);
 

@@ -124,7 +124,7 @@ TEST_F(ModelClientTest, AnEpisodeLeavesAFullReplicaAndStaysAtTheNewOne) {
   model_.replicas = {first.AsReplica(), second.AsReplica()};
   for (int i = 0; i < kInitialSlots; ++i) Ask({0, 1});
   first.AwaitRequests(kInitialSlots);
-  const auto cached = std::make_shared<std::optional<size_t>>();
+  const auto cached = std::make_shared<EpisodeCache>(false);
   Ask({0, 1}, cached);
   second.AwaitRequests(1);
   Reply(second);

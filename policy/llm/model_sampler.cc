@@ -18,6 +18,8 @@
 namespace warpsmith {
 namespace {
 
+// Each further step would need one more of a server's slots for adapters.
+constexpr uint64_t kStepsWithOneAdapter = 3;
 constexpr int kMostResends = 5;  // of one question, to servers that lack the weights
 
 bool IsUnset(const PolicySpec& spec, std::string_view field) {
@@ -76,6 +78,21 @@ std::optional<WeightsAnnouncement> AnnouncementOf(const PolicyVersion& version,
   newest.checksums_sha256 = validated->checksums_sha256;
   newest.files = validated->files;
   return newest;
+}
+
+// A server's prefix cache belongs to one adapter, so a conversation stays with its adapter for a
+// few steps. That does not change the episode's age, which its oldest token sets.
+void KeepAdapter(EpisodeCache& cache, bool was_missing, PushedWeights::Route& route) {
+  if (!cache.conversation || route.weights.kind != WeightsKind::kAdapter) return;
+  const PolicyVersion& newest = route.weights.version;
+  if (cache.adapter && !was_missing && cache.adapter->version.incarnation == newest.incarnation &&
+      cache.adapter->version.step + kStepsWithOneAdapter >= newest.step) {
+    route.weights = *cache.adapter;
+    route.pin = cache.adapter_pin;
+  } else {
+    cache.adapter = route.weights;
+    cache.adapter_pin = route.pin;
+  }
 }
 
 // `cached_tokens` are a part of `prompt_tokens`.
@@ -155,6 +172,7 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
                                      : Fail(ErrorCode::kNotFound, "the run has no weights yet"));
       }
       if (route->replicas.empty()) return waiting.push_back(std::move(pending));
+      if (request.cached && !request.exact_version) KeepAdapter(*request.cached, recheck, *route);
       replicas = std::move(route->replicas);
       request.prompt.exact_sampling = true;
       request.prompt.stop_ids = route->weights.stop_ids;
@@ -287,6 +305,10 @@ void ModelSampler::Drop(uint64_t id) {
   requests_->open.erase(id);
   std::erase_if(requests_->waiting, [&](const Pending& one) { return one.request.id == id; });
   requests_->client.Drop(id);
+}
+
+void ModelSampler::EndEpisode(const EpisodeCache& cache) {
+  requests_->client.EndEpisode(requests_->server, cache);
 }
 
 void ModelSampler::Follow(const WeightsAnnouncement& weights) {

@@ -62,6 +62,7 @@ class ModelSampler {
   [[nodiscard]] bool knows_context() const { return knows_context_; }
   void Send(Request request, Done done);
   void Drop(uint64_t id);
+  void EndEpisode(const EpisodeCache& cache);
 
   [[nodiscard]] bool is_trained() const { return weights_.has_value(); }
   void Follow(const WeightsAnnouncement& weights);

@@ -9,23 +9,25 @@ namespace warpsmith {
 struct LoadReading {
   int running = 0;
   int waiting = 0;
+  std::optional<double> kv_usage = {};  // The running requests take this share of the KV cache.
 
   bool operator==(const LoadReading&) const = default;
 };
 
-// A route that returns two gauges in Prometheus' text format.
+// A route that returns gauges in Prometheus' text format.
 struct LoadRoute {
   std::string_view dialect;
   std::string_view path;
   std::string_view running;
   std::string_view waiting;
+  std::string_view kv_usage;
 };
 
 // Returns null if servers of this dialect report no load.
 [[nodiscard]] const LoadRoute* FindLoadRoute(std::string_view dialect);
 
-// Sums each gauge over the server's data-parallel ranks. Returns nothing if a gauge is missing or
-// is not a count.
+// Sums the counts and averages the usage over the server's data-parallel ranks. Returns nothing if
+// a count is missing or invalid.
 [[nodiscard]] std::optional<LoadReading> ReadLoad(const LoadRoute& route, std::string_view body);
 
 }  // namespace warpsmith

@@ -13,8 +13,10 @@ TEST(ReadLoad, SumsVllmsGaugesOverItsEngines) {
 vllm:num_requests_running{engine="0",model_name="a {b} c"} 60.0
 vllm:num_requests_running{engine="1",model_name="a {b} c"} 4.0 1700000000
 vllm:num_requests_waiting_by_reason{engine="0",reason="capacity"} 7.0
+vllm:kv_cache_usage_perc{engine="0"} 0.5
+vllm:kv_cache_usage_perc{engine="1"} 0.25
 vllm:num_requests_waiting 7)";
-  EXPECT_EQ(ReadLoad(*FindLoadRoute("vllm"), kBody), (LoadReading{64, 7}));
+  EXPECT_EQ(ReadLoad(*FindLoadRoute("vllm"), kBody), (LoadReading{64, 7, 0.375}));
 }
 
 TEST(ReadLoad, ReadsSglangsLoads) {
@@ -22,8 +24,9 @@ TEST(ReadLoad, ReadsSglangsLoads) {
 sglang_num_running_reqs{dp_rank="0"} 12
 sglang_num_waiting_reqs{dp_rank="0"} 0
 sglang_num_waiting_uncached_tokens{dp_rank="0"} 900
+sglang_token_usage{dp_rank="0"} 0.25
 )";
-  EXPECT_EQ(ReadLoad(*FindLoadRoute("sglang"), kBody), (LoadReading{12, 0}));
+  EXPECT_EQ(ReadLoad(*FindLoadRoute("sglang"), kBody), (LoadReading{12, 0, 0.25}));
   EXPECT_EQ(FindLoadRoute("openai"), nullptr);
 }
 

@@ -21,7 +21,10 @@ constexpr Duration kLongestAbsence = std::chrono::seconds(15);
 }  // namespace
 
 ReplicaPool::ReplicaPool(Options options, TimePoint now)
-    : options_(options), replicas_(options.replicas, {.offered = now}), last_offer_(now) {}
+    : options_(options),
+      replicas_(options.replicas, {.offered = now}),
+      reservations_(options.replicas),
+      last_offer_(now) {}
 
 int ReplicaPool::Slots(const ReplicaState& replica) const {
   if (!options_.follows_load) return options_.concurrency.value_or(kInitialSlots);
@@ -37,14 +40,18 @@ bool ReplicaPool::IsBelowLimit(const ReplicaState& replica) const {
   return !options_.concurrency || replica.open < *options_.concurrency;
 }
 
-std::optional<size_t> ReplicaPool::Choose(TimePoint now, std::span<const size_t> candidates,
-                                          std::optional<size_t> cached) {
+std::optional<size_t> ReplicaPool::Choose(
+    TimePoint now, std::span<const size_t> candidates, std::optional<size_t> cached,
+    std::optional<KvReservations::ConversationId> conversation) {
   last_offer_ = now;
+  for (const size_t index : candidates) replicas_.at(index).offered = now;
+  std::vector<size_t> admitted;
+  if (conversation) candidates = admitted = reservations_.Admit(now, *conversation, candidates);
+  if (candidates.empty()) return std::nullopt;
   size_t preferred = candidates.front();
   std::optional<size_t> least;
   for (const size_t index : candidates) {
-    ReplicaState& replica = replicas_.at(index);
-    replica.offered = now;
+    const ReplicaState& replica = replicas_[index];
     if (index == cached) preferred = index;
     const int slots = Slots(replica);
     if (!IsBelowLimit(replica) || replica.open >= slots + QueueMargin(slots)) continue;
@@ -109,6 +116,9 @@ void ReplicaPool::Polled(size_t replica, LoadReading reading) {
   state.has_queue = reading.waiting >= QueueMargin(reading.running);
   state.reports_no_load = false;
   state.estimator.Observe(reading);
+  if (!reading.kv_usage) return;
+  const int unreserved = state.open + state.others - reservations_.open_requests(replica);
+  reservations_.Observe(replica, {*reading.kv_usage, reading.running, std::max(unreserved, 0)});
 }
 
 void ReplicaPool::PollFailed(size_t replica) { replicas_.at(replica).open_during_poll.reset(); }
@@ -123,9 +133,11 @@ bool ReplicaPool::ReportsNoLoad(size_t replica) {
 
 ServerLoad ReplicaPool::Load(size_t held) const {
   ServerLoad load{.waiting = static_cast<uint32_t>(held)};
-  for (const ReplicaState& replica : replicas_) {
+  for (size_t index = 0; index < replicas_.size(); ++index) {
+    const ReplicaState& replica = replicas_[index];
     if (last_offer_ - replica.offered > kLongestAbsence) continue;
-    const int slots = Slots(replica);
+    const int slots =
+        std::min(Slots(replica), reservations_.Capacity(index).value_or(Slots(replica)));
     const int requests = replica.open + replica.others;
     int usable = slots;
     // Each worker has the limit. As the others get more requests, `usable` grows to their sum.

@@ -8,7 +8,7 @@
 //   3. its preferred replica, if that has a short queue;
 //   4. the least loaded replica that this worker alone has not filled.
 // Otherwise it waits in the worker. Other clients' requests never make it wait, so they cannot
-// starve this worker.
+// starve this worker. A conversation's request also needs room in a KV cache (kv_reservations.h).
 #pragma once
 
 #include <cstddef>
@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "common/base/clock.h"
+#include "policy/llm/core/kv_reservations.h"
 #include "policy/llm/core/slot_estimator.h"
 #include "schema/worker.h"
 
@@ -34,8 +35,10 @@ class ReplicaPool {
 
   // Returns nothing if the request must wait. `candidates` are in order of preference, and not
   // empty. `cached` has served the episode's last request, and is preferred to all others.
-  [[nodiscard]] std::optional<size_t> Choose(TimePoint now, std::span<const size_t> candidates,
-                                             std::optional<size_t> cached);
+  [[nodiscard]] std::optional<size_t> Choose(
+      TimePoint now, std::span<const size_t> candidates, std::optional<size_t> cached,
+      std::optional<KvReservations::ConversationId> conversation = {});
+  [[nodiscard]] KvReservations& reservations() { return reservations_; }
   void Started(size_t replica);
   void Ended(size_t replica, bool replied);
 
@@ -73,6 +76,7 @@ class ReplicaPool {
 
   Options options_;
   std::vector<ReplicaState> replicas_;
+  KvReservations reservations_;
   int open_ = 0;
   TimePoint last_offer_;
 };
