@@ -174,7 +174,8 @@ SCENARIOS = {
         _OTHER_CLUSTER,
         Hardware(replicas=2, evaluators=8),
         Job(turns=1, tool_calls=30, median_tokens=500, p99_tokens=4_000, max_tokens=8_192),
-        Timing(hours=3, warm_up_hours=0.6, tick_s=2),
+        # A reply takes 13 s and a tool 1 s, so a coarser tick would add much to each call.
+        Timing(hours=3, warm_up_hours=0.6, tick_s=0.5),
     ),
     "validation": Scenario(
         "One machine, LoRA, validation every 10 steps",

@@ -8,8 +8,8 @@ namespace {
 
 // Reservations are given up to the first share of a cache, and taken back beyond the second. Both
 // come from the scenario `agents` of benchmarks/throughput.
-constexpr double kAdmittedUsage = 0.9;
-constexpr double kMaxUsage = 0.96;
+constexpr double kAdmittedUsage = 0.93;
+constexpr double kMaxUsage = 0.985;
 // After about this time, an idle conversation has cost more decoding than its prefill would.
 constexpr Duration kLongestIdle = std::chrono::minutes(1);
 constexpr Duration kExpiryInterval = std::chrono::seconds(1);
