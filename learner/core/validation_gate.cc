@@ -9,7 +9,7 @@ ValidationGate::ValidationGate(const RunSpec& spec)
       beside_training_(ValidatesBesideTraining(spec)) {}
 
 bool ValidationGate::IsDue(const PolicyVersion& current, bool last) const {
-  if (every_steps_ == 0 || handled_ == current) return false;
+  if (every_steps_ == 0 || handled_step_ == current.step) return false;
   return last || current.step % every_steps_ == 0;
 }
 
@@ -27,8 +27,13 @@ std::optional<PolicyVersion> ValidationGate::Request(const PolicyVersion& curren
   return IsDue(current, last) ? std::optional(current) : std::nullopt;
 }
 
+void ValidationGate::SetAside(const PolicyVersion& version) {
+  handled_step_ = version.step;
+  aside_ = version;
+}
+
 void ValidationGate::Pass(const PolicyVersion& version) {
-  handled_ = version;
+  handled_step_ = version.step;
   aside_.reset();
 }
 

@@ -26,7 +26,7 @@ class ValidationGate {
   [[nodiscard]] bool Holds(const PolicyVersion& current, bool last) const;
   // Returns whether the learner must now set its `current` weights aside, and then call SetAside.
   [[nodiscard]] bool NeedsSettingAside(const PolicyVersion& current, bool last) const;
-  void SetAside(const PolicyVersion& version) { aside_ = handled_ = version; }
+  void SetAside(const PolicyVersion& version);
   // Returns the weights whose round is open beside training.
   [[nodiscard]] const std::optional<PolicyVersion>& aside() const { return aside_; }
   // Returns the weights for which the learner must ask for a round.
@@ -39,8 +39,7 @@ class ValidationGate {
 
   uint64_t every_steps_ = 0;  // It is 0 if the run has no validation.
   bool beside_training_ = false;
-  std::optional<PolicyVersion>
-      handled_;  // These are the last weights that passed or were set aside.
+  std::optional<uint64_t> handled_step_;  // Its weights have passed or were set aside.
   std::optional<PolicyVersion> aside_;
 };
 

@@ -11,6 +11,7 @@
 #include "common/wire/meaning.h"
 #include "learner/core/batch_report.h"
 #include "learner/core/unsaved_steps.h"
+#include "learner/core/validation_gate.h"
 
 namespace warpsmith {
 namespace {
@@ -26,6 +27,15 @@ Result<std::shared_ptr<const PublishedWeights>> WriteForWorkers(const TrainerPor
   folder.RemovePublished();  // who serves the last has them open
   RETURN_IF_ERROR(trainer.publish(folder.PublishedPath()));
   return PublishedWeights::Open(folder.PublishedPath());
+}
+
+// Makes the newest checkpoint of `from` the only one of `to`.
+Status LinkNewest(const CheckpointFolder& from, CheckpointFolder& to) {
+  const Checkpoint& newest = *from.newest();
+  if (auto linked = to.Link(newest, from.WeightsPath(newest.version)); !linked)
+    return OfFiles(linked.error());
+  to.Prune(1);
+  return {};
 }
 
 // The digest leaves out `checkpoint_steps`, `needs.parts` and `validation.baselines`, which a
@@ -164,14 +174,18 @@ Status RunTrainer::LoadAside(const TrainerPort& trainer, const CheckpointFolder&
   for (const std::string& why : opened->broken()) LogError("checkpoint_broken", {{"why", why}});
   validating_ = std::move(*opened);
   found_aside_.reset();
+  const auto& newest = folder.newest();
+  // The run may have gone back to an earlier checkpoint.
+  if (validating_->newest() &&
+      !(newest &&
+        TrainedLine(newest->version, newest->ancestors).Contains(validating_->newest()->version)))
+    validating_->Prune(0);
+  // A round of the newest checkpoint may be open under that version, which this process will fork.
+  if (!validating_->newest() && newest &&
+      ValidationGate(order_.spec).NeedsSettingAside(newest->version, false))
+    RETURN_IF_ERROR(LinkNewest(folder, *validating_));
   if (!validating_->newest()) return {};
   const PolicyVersion version = validating_->newest()->version;
-  // The run may have gone back to an earlier checkpoint.
-  const auto& newest = folder.newest();
-  if (!newest || !TrainedLine(newest->version, newest->ancestors).Contains(version)) {
-    validating_->Prune(0);
-    return {};
-  }
   if (auto loaded = trainer.load(validating_->WeightsPath(version)); !loaded)
     return OfFiles(loaded.error());
   auto published = WriteForWorkers(trainer, *validating_);
@@ -182,11 +196,7 @@ Status RunTrainer::LoadAside(const TrainerPort& trainer, const CheckpointFolder&
 
 Status RunTrainer::SetNewestAside() {
   CHECK(folder_ && validating_, "a run that validates beside training is opened first");
-  const Checkpoint& newest = *folder_->newest();
-  if (auto linked = validating_->Link(newest, folder_->WeightsPath(newest.version)); !linked)
-    return OfFiles(linked.error());
-  validating_->Prune(1);
-  return {};
+  return LinkNewest(*folder_, *validating_);
 }
 
 Status RunTrainer::EndRound(const WeightsValidated& verdict) {

@@ -144,6 +144,15 @@ TEST_F(ValidatedAdapter, ServesAndKeepsTheWeightsOfAnOpenRoundAcrossPruningAndAR
   EXPECT_FALSE(Heard<WeightsAnnouncement>().back().validated);
 }
 
+TEST_F(ValidatedAdapter, ARoundOfTheNewestCheckpointContinuesWithoutItsFolder) {
+  ASSERT_TRUE(Passes());
+  std::filesystem::remove_all(CheckpointFolder::ValidatingOf(RunFolder()));
+  LearnerStarts();
+  WorkersFinishGroups(2);
+  EXPECT_EQ(LastRequest().version, (PolicyVersion{1, 0}));
+  EXPECT_EQ(Heard<WeightsAnnouncement>().back().version, (PolicyVersion{2, 1}));
+}
+
 TEST_F(ValidatedAdapter, WaitsWhileItCannotSetTheWeightsAside) {
   Validate({1, 0}, 1, true);
   const auto aside = CheckpointFolder::ValidatingOf(RunFolder());
