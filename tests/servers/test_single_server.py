@@ -91,6 +91,17 @@ def test_doctor_names_the_missing_flags(server: RealServer, base: Path, tmp_path
     check_doctor(tmp_path, rows, "--lora-rank=8", status=0)
 
 
+def test_the_server_has_the_gauges_that_workers_poll(server: RealServer):
+    source = (Path(__file__).parents[2] / "policy/llm/core/load_reading.cc").read_text()
+    route = re.search(rf'\{{"{server.kind}",(.*?)\}}', source, re.DOTALL)[1]
+    path, *gauges = re.findall(r'"(.*?)"', route)
+    headers = {"Authorization": f"Bearer {KEY}"}
+    text = httpx.get(server.url + path, headers=headers, timeout=900, trust_env=False).text
+    assert len(gauges) == 3
+    for gauge in gauges:
+        assert re.search(rf"(?m)^{gauge}\{{.*\}} 0(\.0)?$", text), text
+
+
 def test_doctor_finds_another_checkpoint(server: RealServer, base: Path, tmp_path: Path):
     model = AutoModelForCausalLM.from_pretrained(shutil.copytree(base, tmp_path / "other"))
     model.lm_head.weight = torch.nn.Parameter(model.lm_head.weight * 0.7)
