@@ -9,7 +9,9 @@ namespace warpsmith {
 // that the decoupled PPO loss starts to lose accuracy at 16.
 constexpr int32_t kMaxAdaptiveStaleness = 16;
 
-// No group starts while so many batches have finished: one in training, and one that waits.
-constexpr int32_t kMaxFinishedBatches = 2;
+// No group starts while so many batches have finished: one in training, and two that wait. An
+// episode outlasts several steps, so with a smaller reserve a slow trainer would run out of
+// batches.
+constexpr int32_t kMaxFinishedBatches = 3;
 
 }  // namespace warpsmith

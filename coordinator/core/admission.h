@@ -15,7 +15,7 @@ enum class AdmissionLimit : uint8_t {
   kNone,
   // In the order of admission, the group would be trained beyond the staleness limit.
   kStaleness,
-  // A whole batch waits for the trainer, so another group would only grow old.
+  // Finished batches wait for the trainer, so another group would only grow old.
   kBatchesWaiting,
   kServersFull,
   kEvaluatorsBehind,

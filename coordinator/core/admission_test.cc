@@ -112,14 +112,14 @@ TEST_F(AdmissionTest, EpisodesAtTheEvaluatorsLeaveRoomInTheServersUntilTheyQueue
   EXPECT_EQ(Limit(), AdmissionLimit::kEvaluatorsBehind);
 }
 
-TEST_F(AdmissionTest, SamplingStopsWhileAWholeBatchWaitsForTheTrainer) {
+TEST_F(AdmissionTest, SamplingStopsWhileTwoBatchesWaitForTheTrainer) {
   Begin(1024);
   ServersHold(32);
   for (size_t job = 0; job < Started(); ++job) Finishes(kAnna, jobs_[job], kFirst);
-  EXPECT_EQ(Started(), 48U) << "two finished batches, and the episodes that were in flight";
+  EXPECT_EQ(Started(), 56U) << "three finished batches, and the episodes that were in flight";
   EXPECT_EQ(Limit(), AdmissionLimit::kBatchesWaiting);
   LearnerSays("lena", TrajectoriesTaken{run_, {.below = 40}});
-  EXPECT_EQ(Started(), 80U);
+  EXPECT_EQ(Started(), 88U);
 }
 
 TEST_F(AdmissionTest, RunsThatShareAModelDivideItsServers) {
