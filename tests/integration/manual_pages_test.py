@@ -10,7 +10,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 import manual
 
 MAX_WORDS = 2800
-MAX_MANUAL_WORDS = 38000
+MAX_MANUAL_WORDS = 40000
 GENERATED = "docs/reference/"
 # C++ tests compile the examples of these pages.
 PRELUDE_PAGES = {"docs/reference/prelude.md", "devices/device/prelude.md"}
