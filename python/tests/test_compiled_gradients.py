@@ -8,6 +8,7 @@ from torch.utils.checkpoint import checkpoint
 
 from warpsmith.backend import capture, compilation, internals
 from warpsmith.backend.compiler import Compiler
+from warpsmith.dropin import module as dropin
 
 # The trace of each of these omits a copy of its gradient, if the fake gradient is contiguous.
 READING_STRIDES = {
@@ -55,15 +56,15 @@ def test_a_recorded_call_has_eagers_gradient():
     assert_close(found[-1], gradient(function, x))
 
 
-def test_a_scatter_runs_after_its_target_is_filled():
+def test_a_scatter_runs_after_its_target_is_filled_whatever_plain_inductor_has_cached():
     def function(x):
         y = x - x.max(-1, keepdim=True).values / 2
         return y.sum(-1).flatten()[:, None] + y.transpose(0, 1).tanh().flatten(0, 1)
 
     torch.manual_seed(0)
     x = torch.randn(2, 16, 7, requires_grad=True)
-    with internals.inductor_config.patch(fx_graph_cache=False), internals.without_autograd_cache():
-        found = gradient(compilation.torch_compile(function), x)
+    gradient(torch.compile(function), x)
+    found = gradient(torch.compile(function, backend=Compiler([], compile=True)), x)
     assert_close(found, gradient(function, x))
 
 
@@ -86,12 +87,50 @@ def test_a_16_bit_maximum_finds_its_elements(dtype):
     def function(x):
         return torch.stack([extreme(part) for extreme, part in zip(EXTREMES, x, strict=True)])
 
-    def backend(graph, inputs):
-        internals.note_frame()
-        return compilation.run_inductor(graph, inputs, {}, lambda *_: {}, "")
-
+    backend = Compiler([], compile=True)
     torch.manual_seed(0)
     x = torch.randn(len(EXTREMES), 16, 33, dtype=dtype, requires_grad=True)
     with internals.without_autograd_cache():
         found = gradient(torch.compile(function, backend=backend, fullgraph=True), x)
     assert_close(found, gradient(function, x), atol=0.02, rtol=0.02)
+
+
+ROUND_TRIPS = [
+    lambda x: x - x.bfloat16().float(),
+    lambda x: x - x.half(),
+    lambda x: x - x.half().t().to(torch.float32).t(),
+    lambda x: x - x.to(torch.float8_e4m3fn).type_as(x),
+    lambda x: x - checkpoint(lambda x: x.bfloat16().float(), x, use_reentrant=False),
+]
+
+
+def test_a_conversion_to_a_narrower_float_and_back_rounds():
+    def function(x):
+        return torch.stack([trip(part) for trip, part in zip(ROUND_TRIPS, x, strict=True)])
+
+    torch.manual_seed(0)
+    x = torch.randn(len(ROUND_TRIPS), 8, 16, requires_grad=True)
+    fast = torch.compile(function, backend=Compiler([], compile=True), fullgraph=True)
+    assert fast(x).equal(function(x))
+    assert_close(*(torch.autograd.grad(each(x).sum(), x) for each in (fast, function)))
+
+
+def test_an_optimized_module_takes_batched_gradients():
+    class Gate(torch.nn.Module):
+        def forward(self, x):
+            return (x.tanh() * (2 * x).sigmoid()).sum(1)
+
+    def derivatives(module):
+        y, rows = module(x), torch.eye(3)
+        return (
+            torch.autograd.grad(y, x, rows, is_grads_batched=True, retain_graph=True),
+            torch.autograd.grad(y, x, rows[0]),
+            torch.autograd.functional.jacobian(module, x, vectorize=True),
+            torch.autograd.functional.hessian(lambda x: module(x).prod(), x, vectorize=True),
+        )
+
+    torch.manual_seed(0)
+    x = torch.randn(3, 8, requires_grad=True)
+    fast = dropin.apply(Gate(), dropin.describe([], compile=True))
+    assert "Compiled" in fast(x).grad_fn.name()
+    assert_close(derivatives(fast), derivatives(Gate()))

@@ -7,6 +7,7 @@ for everything that is not replaced.
 |---|---|
 | `operations` | Lists the operations that a region may contain. |
 | `compared_values` | Pins the operations whose results a backward pass compares. |
+| `round_trips` | Keeps Inductor from removing a conversion to a narrower float and back. |
 | `partition` | Cuts a graph into groups of nodes. |
 | `extraction`, `sizes` | Turn a group into a region, and its sizes into expressions. |
 | `region` | Defines the canonical form and the key of a region. |

@@ -14,11 +14,14 @@ from torch._dynamo.backends.common import aot_autograd
 from torch._functorch.partitioners import default_partition
 from torch.utils._ordered_set import OrderedSet
 
-from warpsmith.backend import compared_values, internals
+from warpsmith.backend import compared_values, internals, round_trips
 from warpsmith.backend.python_numbers import following_changes
 
 # A transformation receives an ATen GraphModule, and whether it is a backward graph.
 Transformation = Callable[[Any, bool], Any]
+
+# Raise this number when a repair of PyTorch's compiler changes, so that no cached graph lacks it.
+_REPAIRS_VERSION = 1
 
 
 def _boxed(function: Callable[[list[Any]], Any]) -> Any:
@@ -93,11 +96,10 @@ def _keeping_mutation_order() -> Any:
     return mock.patch.object(SchedulerNode, "recompute_size_and_body", keeping)
 
 
-def _compile_aten(graph: Any, *args: Any, **kwargs: Any) -> Any:
-    from torch._inductor.compile_fx import compile_fx_inner
-
-    with _keeping_mutation_order():
-        return compile_fx_inner(graph, *args, **kwargs)
+def _own_cache_key(users_tag: str, tag: str = "") -> Any:
+    """Returns a context whose cached code is separate from that of plain `torch.compile`."""
+    key = f"{users_tag}warpsmith-repairs-{_REPAIRS_VERSION}-{tag}"
+    return torch.compiler.config.patch(cache_key_tag=key)
 
 
 def compile_pinned(
@@ -114,6 +116,7 @@ def compile_pinned(
         compared_values.save_half_precision_operands(joint.graph)
         return partition(joint, *others, **options)
 
+    round_trips.keep_rounding(module)
     pinning = _pinning(saving, backwards)
     with mock.patch.object(compile_fx, "partition_fn", pinning), following_changes(module):
         return compile_fx.compile_fx(module, inputs, **kwargs)
@@ -159,24 +162,24 @@ def run_inductor(
 
     `tag` identifies what `transform` does. AOTAutograd's cache needs it, because a hit skips the
     transformation. Inductor's own cache sees the transformed graph, so it does without the tag,
-    and an unchanged graph shares its code with plain `torch.compile`.
+    and an unchanged graph shares its code among all sets of kernels.
     """
-    from torch._inductor.compile_fx import compile_fx
+    from torch._inductor.compile_fx import compile_fx_inner
 
-    if transform is None:
-        with following_changes(module):
-            return compile_fx(module, inputs, _compile_aten, config_patches=dict(settings))
-    config = torch.compiler.config
-    own_tag = config.cache_key_tag
+    users_tag = torch.compiler.config.cache_key_tag
 
     def inner(graph: Any, *args: Any, **kwargs: Any) -> Any:
         # `compile_fx` has moved this setting into the arguments, and `writes_cpp_wrapper` reads it.
         with torch._inductor.config.patch(cpp_wrapper=bool(kwargs.get("cpp_wrapper"))):
-            more = transform(graph, kwargs.get("is_backward", False))
-        with config.patch(cache_key_tag=own_tag), torch._inductor.config.patch(more):
-            return _compile_aten(graph, *args, **kwargs)
+            more = transform(graph, kwargs.get("is_backward", False)) if transform else {}
+        with (
+            _own_cache_key(users_tag),
+            torch._inductor.config.patch(more),
+            _keeping_mutation_order(),
+        ):
+            return compile_fx_inner(graph, *args, **kwargs)
 
-    with config.patch(cache_key_tag=f"{own_tag}warpsmith-{tag}"):
+    with _own_cache_key(users_tag, tag if transform else ""):
         return compile_pinned(module, inputs, inner_compile=inner, config_patches=dict(settings))
 
 
@@ -184,12 +187,12 @@ def compile_module(module: Any, inputs: Sequence[Any]) -> Callable[..., Any]:
     """Compiles an ATen GraphModule with Inductor, for these static inputs and without Dynamo."""
     from torch._inductor import compile
 
-    with _keeping_mutation_order():
+    with _own_cache_key(torch.compiler.config.cache_key_tag), _keeping_mutation_order():
         return compile(module, list(inputs))  # type: ignore[no-any-return]
 
 
 def torch_compile(function: Callable[..., Any]) -> Callable[..., Any]:
-    """Returns plain `torch.compile(function)`, whose compilations `isolated` can undo."""
+    """Returns `torch.compile(function)` with the repairs, and `isolated` can undo its work."""
 
     def inductor(module: Any, inputs: Sequence[Any]) -> Any:
         internals.note_frame()

@@ -22,12 +22,13 @@ import torch._inductor.exc
 from torch._dynamo import pgo
 from torch._dynamo.symbolic_convert import InstructionTranslator, TensorifyState
 from torch._guards import CompileContext, TracingContext
-from torch._subclasses.fake_tensor import FakeTensorMode
-from torch.autograd import forward_ad
+from torch._subclasses.fake_tensor import FakeTensor, FakeTensorMode
 from torch.fx.experimental import symbolic_shapes
 from torch.fx.experimental.proxy_tensor import make_fx
 from torch.utils import _pytree as pytree
 from torch.utils._python_dispatch import TorchDispatchMode
+
+from warpsmith.execution.custom_op import is_transformed
 
 InductorError = torch._inductor.exc.InductorError
 # A back end raises this to make Dynamo trace again.
@@ -126,6 +127,11 @@ def evaluate_fake(target: Any, args: Sequence[Any], like: Any) -> Any:
     """Calls an operator on fake tensors. `like` is a fake tensor of the same graph."""
     with like.fake_mode, torch._dispatch.python.enable_python_dispatcher():
         return target(*args)
+
+
+def is_plain_fake(value: Any) -> bool:
+    """Returns whether a value of a graph stands for an ordinary tensor."""
+    return isinstance(value, FakeTensor)
 
 
 def making_fakes() -> Any:
@@ -386,6 +392,12 @@ def is_graph_retained() -> bool:
     return bool(torch._C._autograd._get_current_graph_task_keep_graph())
 
 
+def is_transformed_gradient(tensor: Any) -> bool:
+    """Returns whether a gradient is batched or has a tangent, which compiled code cannot read."""
+    is_batched = torch._C._functorch.is_legacy_batchedtensor(tensor)
+    return is_batched or torch.autograd.forward_ad.unpack_dual(tensor).tangent is not None
+
+
 def base_of(tensor: Any) -> Any:
     return tensor if tensor._base is None else tensor._base
 
@@ -402,7 +414,7 @@ def mark_dynamic(tensor: Any, axis: int) -> None:
 
 def active_transform() -> str | None:
     """Returns the name of a tracer or transform under which Dynamo cannot run, or None."""
-    if torch._C._are_functorch_transforms_active() or forward_ad._current_level >= 0:
+    if is_transformed():
         return "a torch.func transform or forward-mode differentiation"
     if torch._C._is_tracing() or torch.fx._symbolic_trace.is_fx_symbolic_tracing():
         return "a TorchScript or FX trace"

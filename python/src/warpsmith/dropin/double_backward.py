@@ -1,7 +1,8 @@
-"""Gives compiled graphs the second derivatives that AOTAutograd lacks.
+"""Gives compiled graphs the second derivatives and batched gradients that AOTAutograd lacks.
 
 A compiled graph is one node of autograd's graph. If its backward pass runs with
-`create_graph=True`, a hook replaces its gradients by those of the Dynamo graph, run eagerly.
+`create_graph=True` or on batched gradients, a hook replaces its gradients by those of the Dynamo
+graph, run eagerly.
 """
 
 from __future__ import annotations
@@ -17,8 +18,8 @@ from warpsmith.backend import internals
 
 def _unsupported(reason: str) -> RuntimeError:
     return RuntimeError(
-        f"`create_graph=True` needs to run the optimized module's operations again, but {reason}; "
-        "set `module.recompute_gradients = False`"
+        "`create_graph=True` and batched gradients need to run the optimized module's operations "
+        f"again, but {reason}; set `module.recompute_gradients = False`"
     )
 
 
@@ -93,13 +94,14 @@ class _Call:
         return results
 
     def _recomputed(self, compiled: Sequence[Any], output_gradients: Sequence[Any]) -> Any:
-        saved = self._saved.grad_fn
+        saved, create_graph = self._saved.grad_fn, torch.is_grad_enabled()
         try:
             tensors = saved.saved_tensors
         except RuntimeError as error:
             raise _unsupported("an input was changed in place") from error
         # One input may derive from another, so each gets an alias. Buffers may be updated again.
-        inputs = [t.view_as(t) if t.requires_grad else t.clone() for t in tensors]
+        with torch.enable_grad():
+            inputs = [t.view_as(t) if t.requires_grad else t.clone() for t in tensors]
         by_edge = dict(zip(saved.next_functions, inputs, strict=True))
         edges = internals.running_node().next_functions
         wanted = {i: by_edge.get(edges[i]) for i, old in enumerate(compiled) if old is not None}
@@ -117,22 +119,26 @@ class _Call:
             return (None,) * len(compiled)
         outputs, gradients = zip(*pairs, strict=True)
         found = torch.autograd.grad(
-            outputs, list(wanted.values()), gradients, create_graph=True, allow_unused=True
+            outputs, list(wanted.values()), gradients, create_graph=create_graph, allow_unused=True
         )
         return tuple(map(dict(zip(wanted, found, strict=True)).get, range(len(compiled))))
 
     @torch.compiler.disable  # type: ignore[untyped-decorator]
     def _before_backward(self, output_gradients: Sequence[Any]) -> Any:
-        """Detaches the compiled code's gradients, which it may fail to copy into another layout."""
-        if not torch.is_grad_enabled():
+        """Gives the compiled code stand-ins for the gradients whose result will be recomputed."""
+        given = [gradient for gradient in output_gradients if gradient is not None]
+        if not (torch.is_grad_enabled() or any(map(internals.is_transformed_gradient, given))):
             return None
         self._output_gradients = output_gradients
-        return tuple(None if given is None else given.detach() for given in output_gradients)
+        return tuple(
+            None if one is None else torch.zeros(one.shape, dtype=one.dtype, device=one.device)
+            for one in output_gradients
+        )
 
     @torch.compiler.disable  # type: ignore[untyped-decorator]
     def _after_backward(self, compiled: Sequence[Any], _: Sequence[Any]) -> Any:
         output_gradients, self._output_gradients = self._output_gradients, ()
-        found = self._recomputed(compiled, output_gradients) if torch.is_grad_enabled() else None
+        found = self._recomputed(compiled, output_gradients) if output_gradients else None
         if not internals.is_graph_retained():
             self._saved = None
         return found

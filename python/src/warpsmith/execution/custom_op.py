@@ -12,6 +12,7 @@ from collections.abc import Sequence
 from typing import Any, Protocol
 
 import torch
+from torch.autograd import forward_ad
 
 
 class Computation(Protocol):
@@ -38,6 +39,14 @@ def register(computation: Computation) -> str:
     key = uuid.uuid4().hex
     _computations[key] = computation
     return key
+
+
+def is_transformed() -> bool:
+    """Returns whether a torch.func transform or forward-mode differentiation is active.
+
+    The operators have no rule for either, and PyTorch would drop a tangent without an error.
+    """
+    return bool(torch._C._are_functorch_transforms_active() or forward_ad._current_level >= 0)
 
 
 def _find(key: str) -> Computation:
