@@ -15,7 +15,7 @@ from test_train_support import (
     reply_log_probs,
 )
 from tiny_architectures import ARCHITECTURES, make_architecture
-from transformers import AutoConfig, AutoModelForCausalLM
+from transformers import AutoConfig, AutoModelForCausalLM, AutoModelForImageTextToText
 from transformers.integrations.mxfp4 import convert_moe_packed_tensors
 
 from warpsmith_engine.export import export
@@ -208,6 +208,44 @@ def test_vllm_gets_qwen3_5s_adapter_under_the_name_of_its_language_model(base_of
     in_base = stored_tensors(base_of("qwen3_5"))
     assert len(layers) == 15
     assert all(f"{each.removeprefix('base_model.model.')}.weight" in in_base for each in layers)
+
+
+@pytest.mark.parametrize("name", ["qwen3_5", "qwen3_5_moe"])
+def test_an_export_changes_both_classes_of_a_nested_model(name, base_of, tmp_path):
+    base, out = base_of(name), tmp_path / "out"
+    client = Client(base, tmp_path)
+    client.load(train_tokens=["<|end|>"])
+    client.update(BATCH, epochs=2)
+    export(client.save(), out, merge=False, base=None)
+    for kind in (AutoModelForImageTextToText, AutoModelForCausalLM):
+        assert_reproduces(PeftModel.from_pretrained(kind.from_pretrained(base), out), client)
+    export(client.save(), tmp_path / "merged", merge=True, base=None)
+    assert_reproduces(AutoModelForImageTextToText.from_pretrained(tmp_path / "merged"), client)
+
+
+def test_training_starts_from_an_adapter_of_a_nested_model(base_of, tmp_path):
+    client = Client(base_of("qwen3_5"), tmp_path)
+    client.load(server="vllm")
+    client.update(BATCH, epochs=2)
+    client.post("/export", path=tmp_path / "served")
+    export(client.save(), tmp_path / "exported", merge=False, base=None)
+    model = AutoModelForCausalLM.from_pretrained(tmp_path / "exported")
+    for adapter in ("served", "exported"):
+        for full in (False, True):
+            client.load(base=tmp_path / adapter, full=full)
+            assert_reproduces(model, client)
+
+
+def test_sglang_rejects_an_export_whose_tensors_it_would_skip(base_of, tmp_path):
+    client = Client(base_of("gpt_oss"), tmp_path)
+    for fields, is_rejected in [
+        ({}, True),
+        ({"server": "sglang"}, False),
+        ({"adapt_experts": False}, False),
+        ({"adapt_experts": False, "train_tokens": ["<|end|>"]}, True),
+    ]:
+        client.load(**fields)
+        assert ("merge_this_adapter_for_sglang" in adapter_targets(client)) == is_rejected
 
 
 def test_gpt_oss_keeps_no_attention_scores(base_of, tmp_path):

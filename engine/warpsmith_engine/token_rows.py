@@ -39,9 +39,14 @@ def rows_name(table: str) -> str:
     return f"{_PREFIX}{table}{_SUFFIX}"
 
 
-def rows_config(tensors: Iterable[str], ids: Sequence[int]) -> dict[str, Any]:
-    """Returns the entry of adapter_config.json for any rows among these tensors."""
+def rows_config(tensors: Iterable[str], ids: Sequence[int], nested: bool) -> dict[str, Any]:
+    """Returns the entry of adapter_config.json for any rows among these tensors.
+
+    PEFT matches a table by its suffix, so a `nested` model's short names fit both of its classes.
+    """
     tables = [name[len(_PREFIX) : -len(_SUFFIX)] for name in tensors if name.endswith(_SUFFIX)]
+    if nested:
+        tables = [table.rpartition(".")[2] for table in tables]
     return {_OPTION: dict.fromkeys(tables, list(ids))} if tables else {}
 
 

@@ -10,10 +10,13 @@ import torch
 
 from warpsmith_engine.architecture import attention_windows, model_limits
 from warpsmith_engine.expert_lora import EXPERTS, MLP_TARGETS, stored_layers
-from warpsmith_engine.models import load_config, load_structure
+from warpsmith_engine.models import load_structure
+from warpsmith_engine.token_rows import rows_config
+from warpsmith_engine.train.checkpoint import Metadata
 from warpsmith_engine.train.errors import BadRequestError
 from warpsmith_engine.train.layout import Layout
 from warpsmith_engine.train.protocol import Load
+from warpsmith_engine.train.published_names import published_names
 
 Weights = dict[str, torch.Tensor]
 
@@ -36,6 +39,9 @@ _SGLANG_TARGETS = {
     *("q_a_proj", "q_b_proj", "kv_a_proj_with_mqa", "kv_b_proj"),
     *(*MLP_TARGETS, "gate_up_proj", EXPERTS),
 }
+# SGLang would skip PEFT's stacked experts and token rows, but it rejects a target that it does not
+# know. PEFT and vLLM ignore this one.
+_REFUSED_BY_SGLANG = "merge_this_adapter_for_sglang"
 _EXPERT_FACTOR = re.compile(rf"(.*\.{EXPERTS})\.(gate_up_proj|down_proj)\.(lora_[AB]\.weight)")
 
 
@@ -98,19 +104,32 @@ def _loadable(layout: Layout, server: str) -> set[str]:
 
 
 def served_adapter(
-    weights: Weights, targets: list[str], base: str, architecture: str, server: str
+    weights: Weights, metadata: Metadata, server: str
 ) -> tuple[Weights, dict[str, Any]]:
     """Returns the tensors of an adapter's file, and the targets' entries of its configuration.
 
-    Without a `server`, the adapter is for PEFT.
+    Without a `server`, the adapter is for PEFT. Each tensor then has both its published and its
+    trained name, so that the adapter changes either class of the model, and also the model in vLLM.
     """
-    # transformers loads only the language model of Qwen3.5, but vLLM nests it in the whole model.
-    nested = architecture.startswith("qwen3_5") and hasattr(load_config(base), "vision_config")
-    if server == "vllm" and nested:
-        weights = {
-            name.replace(".model.layers.", ".model.language_model.layers."): tensor
-            for name, tensor in weights.items()
-        }
+    names = published_names(metadata.base)
+    nested = bool(names.paths)
+    tensors, config = _with_expert_layout(
+        weights, metadata.target_modules, metadata.architecture, server, nested
+    )
+    config |= rows_config(tensors, metadata.token_ids, nested)
+    if server == "vllm":
+        return {names.published(name): each for name, each in tensors.items()}, config
+    if not server:
+        if "target_parameters" in config or metadata.token_ids:
+            config["target_modules"].append(_REFUSED_BY_SGLANG)
+        copies = {names.published(name): each.clone() for name, each in tensors.items()}
+        tensors = copies | tensors
+    return tensors, config
+
+
+def _with_expert_layout(
+    weights: Weights, targets: list[str], architecture: str, server: str, nested: bool
+) -> tuple[Weights, dict[str, Any]]:
     linears = [each for each in targets if each != EXPERTS]
     if EXPERTS not in targets:
         return weights, {"target_modules": linears}

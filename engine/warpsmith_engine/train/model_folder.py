@@ -12,7 +12,6 @@ from transformers.utils import SAFE_WEIGHTS_INDEX_NAME, SAFE_WEIGHTS_NAME, cache
 
 from warpsmith_engine.models import load_structure
 from warpsmith_engine.peft_folder import CONFIG_FILE, WEIGHTS_FILE, find_file
-from warpsmith_engine.token_rows import rows_config
 from warpsmith_engine.train.adapters import Weights, served_adapter
 from warpsmith_engine.train.base_files import copy_config
 from warpsmith_engine.train.checkpoint import Metadata
@@ -89,9 +88,7 @@ def _files_by_tensor(base: str) -> dict[str, Path]:
 def write_adapter(folder: Path, metadata: Metadata, weights: Weights, server: str = "") -> None:
     """Writes a float32 adapter in the layout that `server` loads, or else in PEFT's."""
     alpha = metadata.lora_alpha
-    tensors, targets = served_adapter(
-        weights, metadata.target_modules, metadata.base, metadata.architecture, server
-    )
+    tensors, targets = served_adapter(weights, metadata, server)
     config = {
         "peft_type": "LORA",
         "task_type": "CAUSAL_LM",
@@ -101,7 +98,6 @@ def write_adapter(folder: Path, metadata: Metadata, weights: Weights, server: st
         "lora_dropout": 0.0,
         "bias": "none",
         **targets,
-        **rows_config(tensors, metadata.token_ids),
         "inference_mode": True,
     }
     (folder / CONFIG_FILE).write_text(json.dumps(config, indent=2) + "\n")

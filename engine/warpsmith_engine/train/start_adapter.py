@@ -4,6 +4,7 @@ A LoRA run continues that adapter, so its exports and servers need only the adap
 Full training merges it.
 """
 
+import re
 from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import Any
@@ -22,6 +23,7 @@ from warpsmith_engine.token_rows import configured_ids, rows_name, token_tables
 from warpsmith_engine.train.errors import BadRequestError
 from warpsmith_engine.train.layout import Layout, factor_names
 from warpsmith_engine.train.protocol import Load
+from warpsmith_engine.train.published_names import published_names
 
 _WHOLE_TABLE_ADAPTERS = (LoraLayer, ModulesToSaveWrapper)
 
@@ -96,8 +98,12 @@ class StartAdapter:
             problem = changed_base_problem("lora_ga")
             raise BadRequestError(f"cannot merge the adapter '{self.source.name}': {problem}")
         is_tied = len(token_tables(base)) == 1
+        paths = published_names(self.source.base).paths
+        renamed = {rf"^{re.escape(published)}\.": f"{own}." for own, published in paths.items()}
         try:
-            adapted = PeftModel.from_pretrained(base, self.source.name, torch_device="cpu")
+            adapted = PeftModel.from_pretrained(
+                base, self.source.name, torch_device="cpu", key_mapping=renamed or None
+            )
             tables = base.get_input_embeddings(), base.get_output_embeddings()
             if is_tied and any(isinstance(each, _WHOLE_TABLE_ADAPTERS) for each in tables):
                 raise self._refusal(
@@ -113,11 +119,13 @@ class StartAdapter:
     @cached_property
     def _tensors(self) -> dict[str, torch.Tensor]:
         try:
-            return dict(load_file(self.source.folder() / WEIGHTS_FILE))
+            tensors = load_file(self.source.folder() / WEIGHTS_FILE)
         except (OSError, SafetensorError) as error:
             raise BadRequestError(
                 f"cannot read the adapter '{self.source.name}': {error}"
             ) from error
+        names = published_names(self.source.base)
+        return {names.trained(name): tensor for name, tensor in tensors.items()}
 
     def _ids_of_rows(self, layout: Layout) -> dict[str, list[int]]:
         try:
