@@ -292,3 +292,37 @@ def test_a_definition_whose_size_is_no_integer_names_the_axis(tmp_path, value):
     file.write_text(text, encoding="utf-8-sig")  # A byte order mark does not hide the cause.
     with pytest.raises(ValueError, match="axis `hidden`"):
         definitions.Definition(file)
+
+
+def with_gain(gain, setup=""):
+    source = PROBLEM.format(init="", forward="x * more[0]", inputs=f"torch.randn(n, 4), {gain}")
+    return Problem(f"import os, random\nimport numpy as np\n{setup}\n{source}", "model.py")
+
+
+@pytest.mark.parametrize(
+    ("gain", "setup"),
+    [
+        ("torch.from_numpy(np.random.default_rng(0).random(4, dtype=np.float32))", ""),
+        ("torch.tensor(np.random.RandomState(0).permutation(4))", ""),
+        ("torch.tensor(np.random.rand(4)).float()", "np.random.seed(0)"),
+        ("torch.tensor(GAIN)", "from numpy.random import default_rng as g\nGAIN = g(0).random(4)"),
+        ("torch.tensor([random.gauss(0, 1) for _ in range(4)])", "random.seed(0)"),
+        ("torch.arange(4) * random.Random(0).random()", ""),
+        ("random.Random(0).random()", ""),
+        ("made['draw']()", "made = {}\nexec('import random; draw = random.Random(0).random', made)"),
+    ],
+)
+def test_an_argument_from_another_generator_is_refused(gain, setup):
+    with pytest.raises(ValueError, match=r"input_1 may come from (numpy\.)?random\."):
+        converted(with_gain(gain, setup))
+
+
+@pytest.mark.parametrize("gain", ["torch.tensor(list(os.urandom(4)))", "os.urandom(1)[0] + 0.5"])
+def test_an_argument_that_changes_by_itself_is_refused(gain):
+    with pytest.raises(ValueError):
+        converted(with_gain(gain))
+
+
+def test_seeding_other_generators_leaves_a_constant_argument_in_the_reference():
+    made = converted(with_gain("torch.tensor(np.arange(4))", "random.seed(0); np.random.seed(0)"))
+    assert list(made["inputs"]) == ["x"]

@@ -10,6 +10,7 @@ from typing import Any
 import torch
 
 from warpsmith.importer.definition_files import DefinitionFiles
+from warpsmith.importer.foreign_values import watching_generators
 from warpsmith.importer.problem import Importable, Unusable
 
 _MAX_GPU_CASES = 6
@@ -48,12 +49,14 @@ class Definition(Importable):
 
     def instantiate(self, sizes: Mapping[str, int]) -> tuple[Any, Any]:
         names: dict[str, Any] = {"__name__": "reference"}
-        exec(self._code, names)
+        with watching_generators(self.generators):
+            exec(self._code, names)
         if "run" not in names:
             raise Unusable("no definition", "its reference defines no function `run`")
         axes, custom = self._axes(sizes), {}
         if entry := self._record.get("custom_inputs_entrypoint"):
-            custom = names[entry](axes | self.files.scalars, torch.device("cpu"))
+            with watching_generators(self.generators):
+                custom = names[entry](axes | self.files.scalars, torch.device("cpu"))
         known = {"torch": torch, "math": math, "axes": axes}
         arguments = {
             name: custom[name]

@@ -9,6 +9,8 @@ import contextlib
 import sys
 import types
 
+from warpsmith.importer.foreign_values import watching_generators
+
 DTYPES = {"float32", "float64", "float16", "bfloat16", "int64", "int32", "int16", "int8", "uint8", "bool",
           "float8_e4m3fn", "float8_e5m2", "uint16", "uint32", "uint64"}
 WIDE_LAYER = 2048
@@ -45,6 +47,7 @@ class Importable:
         self.distributions = {}  # By label, for the parameters whose range was measured.
         self.max_operations = float("inf")  # A longer trace is refused.
         self.names_sizes = {}  # By label, whether an input's computation has its sizes as numbers.
+        self.generators = []  # The code that makes the arguments has used these random generators besides PyTorch's.
         self.untraced = False  # The module itself is the task's reference (untraced.py).
 
     def instantiate(self, sizes):
@@ -146,7 +149,8 @@ class Problem(Importable):
         return names
 
     def instantiate(self, sizes):
-        names = self.build(sizes)
+        with watching_generators(self.generators):
+            names = self.build(sizes)
         if self._model not in names:
             raise Unusable("no problem", f"it defines no {self._model}")
         model = names[self._model]
@@ -155,4 +159,5 @@ class Problem(Importable):
             model = model(**arguments) if isinstance(arguments, dict) else model(*arguments)
         if self.evaluation and hasattr(model, "eval"):
             model.eval()
-        return model, names["get_inputs"]()
+        with watching_generators(self.generators):
+            return model, names["get_inputs"]()

@@ -2,6 +2,7 @@
 outputs. Nothing is computed, and no memory taken, so that published sizes do as well as small ones."""
 import math
 import re
+from numbers import Number
 
 import torch
 from torch._subclasses.fake_tensor import FakeTensorMode
@@ -52,6 +53,11 @@ class Seen:
                 instance = Instance(problem, sizes)
             tensors = {label: value for label, value in instance.values.items() if isinstance(value, torch.Tensor)}
             constants = {label: history.constant(value) for label, value in tensors.items()}
+            scalars = [label for label, value in instance.given.items() if isinstance(value, Number)]
+            undrawn = [label for label in instance.given if constants.get(label)] + scalars
+            if problem.generators and undrawn:
+                raise Unusable("content", f"{undrawn[0]} may come from {problem.generators[0]}, which a task cannot "
+                               "draw from; draw every argument with PyTorch, as with torch.rand")
             computed = {label: constant for label, constant in constants.items()
                         if constant and self._is_structural(instance, label, constant)}
             recipes = {label: history.recipe(value) for label, value in tensors.items()}
