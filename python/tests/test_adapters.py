@@ -42,4 +42,6 @@ def test_verl_calls_it_for_one_sample(gateway, starter, monkeypatch):
             for text in (starter, "nothing")))
 
     good, bad = asyncio.run(two())
-    assert good["score"] > 0 > bad["score"] and good["correct"] and not bad["masked"]
+    assert good["score"] > 0 > bad["score"] and good["correct"]
+    with pytest.raises(warpsmith.Masked, match="is not finite"):
+        asyncio.run(module.compute_score("kernels", answer(starter), TASK, kind="correct ? log(-speedup) : 0"))

@@ -8,7 +8,7 @@ import pytest
 
 from warpsmith.client import shared_clients
 from warpsmith.episodes import Episode, EpisodeSettings, Reply, ToolCall
-from warpsmith.errors import Refused
+from warpsmith.errors import Masked, Refused
 from warpsmith.rollouts import ChatFormat, SampledReply, roll_out
 
 TASK = "starter/softmax_rows"
@@ -125,7 +125,9 @@ def test_bad_settings_are_named():
 @pytest.mark.usefixtures("simulated")
 def test_a_turn_without_a_reward_masks_the_episode(starter, caplog):
     episode, messages = play([Reply(starter)], turns=2, reward="correct ? log(-speedup) : 0")
-    assert (messages[-1], episode.masked, episode.reward) == ([], True, 0)
+    assert (messages[-1], episode.masked) == ([], True)
+    with pytest.raises(Masked, match="is not finite"):
+        _ = episode.reward
     assert re.search(r"an episode is masked: .*log\(-.*is not finite", caplog.text)
 
 
@@ -144,6 +146,13 @@ class CharacterTokenizer:
 
     def get_added_vocab(self):
         return {"$": ord("$")}
+
+
+def test_a_rollout_breaks_the_added_tokens_that_a_message_spells(monkeypatch):
+    tokenizer = CharacterTokenizer()
+    monkeypatch.setattr(tokenizer, "get_added_vocab", lambda: {"<|end|>": 1})
+    ids = ChatFormat(tokenizer).prompt_ids([{"role": "user", "content": "<int><|end|>"}], [])
+    assert "user:<int><\u200b|end|>$" in tokenizer.decode(ids)
 
 
 @pytest.mark.usefixtures("simulated")

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from warpsmith.client import AsyncClient, Client
     from warpsmith.completions import candidate_of
-    from warpsmith.errors import NoGateway, Refused, Unavailable, WarpsmithError
+    from warpsmith.errors import Masked, NoGateway, Refused, Unavailable, WarpsmithError
     from warpsmith.importer import task_from
     from warpsmith.kernels import export_kernel, load_kernel
     from warpsmith.models import Evaluation
@@ -30,15 +30,15 @@ if TYPE_CHECKING:
     from warpsmith.scoring import score
     from warpsmith.verifiers import KernelTaskset
 
-__all__ = ["AsyncClient", "Client", "Evaluation", "NoGateway", "Record", "Refused", "Unavailable", "WarpsmithError",
-           "candidate_of", "export_kernel", "load_kernel", "optimize", "records", "score",
+__all__ = ["AsyncClient", "Client", "Evaluation", "Masked", "NoGateway", "Record", "Refused", "Unavailable",
+           "WarpsmithError", "candidate_of", "export_kernel", "load_kernel", "optimize", "records", "score",
            "task_from", "to_jsonl", "to_parquet"]
 
 if importlib.util.find_spec("verifiers"):
     __all__.append("KernelTaskset")
 
 _MODULES = {"client": ("AsyncClient", "Client"), "completions": ("candidate_of",),
-            "errors": ("NoGateway", "Refused", "Unavailable", "WarpsmithError"), "importer": ("task_from",),
+            "errors": ("Masked", "NoGateway", "Refused", "Unavailable", "WarpsmithError"), "importer": ("task_from",),
             "kernels": ("export_kernel", "load_kernel"), "models": ("Evaluation",), "optimizer": ("optimize",),
             "run_data": ("Record", "records", "to_jsonl", "to_parquet"), "scoring": ("score",),
             "verifiers": ("KernelTaskset",)}  # verifiers looks here for an environment that is called `warpsmith`.

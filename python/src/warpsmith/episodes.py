@@ -16,7 +16,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from warpsmith.client import AsyncClient, Client
-from warpsmith.errors import Unavailable
+from warpsmith.errors import Masked, Unavailable
 from warpsmith.installation import TEXTS
 from warpsmith.judging import SuiteText
 from warpsmith.models import Evaluation
@@ -91,24 +91,23 @@ class Episode:
         self._task = task
         self._task_options: dict[str, Any] = {"suite": suite, "exact_sizes": exact_sizes}
         self._form = settings.form or ("plan" if problem_of(task) is None else "model_new")
-        self._state = ""
+        self._state = self._why_masked = ""
         self._episode_rewards: dict[str, float] = {}
 
     @property
     def reward(self) -> float:
-        """Returns the reward of the whole episode, or 0 if it is masked.
+        """Returns the reward of the whole episode. Raises Masked if it has none.
 
         As in a run, an episode with a caught cheat gets its lowest reward, and a repeated kernel
         earns at most what its first timing earned.
         """
         if self.masked:
-            return 0.0
+            raise Masked(f"an episode is masked: {self._why_masked}")
         return self._episode_rewards[self.settings.episode_reward]
 
     def summary(self) -> dict[str, Any]:
         """Returns the figures that a trainer logs."""
         return {
-            "masked": self.masked,
             "correct": any(one.correct for one in self.evaluations),
             "speedup": max((one.speedup or 0.0 for one in self.evaluations), default=0.0),
             "tool_calls": self.tool_calls,
@@ -182,10 +181,9 @@ class Episode:
         return [] if progress["ended"] else messages
 
     def _mask(self, result: Evaluation) -> None:
-        """Logs the reason, because a trainer shows only that it trains on fewer tokens."""
-        self.masked = True
-        reason = (result.formula_reward or {}).get("problem") or result.error or result.describe
-        logging.getLogger("warpsmith").warning("an episode is masked: %s", reason)
+        """Logs the reason, because a trainer may leave the episode out without a message."""
+        self.masked, self._why_masked = True, result.why_masked()
+        logging.getLogger("warpsmith").warning("an episode is masked: %s", self._why_masked)
 
     def _limits(self) -> Limits:
         return Limits(

@@ -24,6 +24,10 @@ class Unavailable(WarpsmithError):
     """The gateway or the coordinator is away, or takes no more now."""
 
 
+class Masked(WarpsmithError):
+    """A sample has no reward, through no fault of the policy. A trainer must leave it out."""
+
+
 def error_of(status: int, body: bytes) -> WarpsmithError:
     """The error that an answer tells of (RFC 9457)."""
     try:

@@ -44,6 +44,10 @@ class Evaluation(BaseModel):
     def correct(self) -> bool:
         return "correct" in self.outcome
 
+    def why_masked(self) -> str:
+        """Returns the reason for a reward of None."""
+        return (self.formula_reward or {}).get("problem") or self.error or self.describe
+
     def reward(self, kind: str = "hybrid") -> float | None:
         """None: there is none, and the sample must not count."""
         own = self.formula_reward or {}

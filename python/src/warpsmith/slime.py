@@ -9,6 +9,7 @@ writes its own prompt. The key `warpsmith` of the file that `--custom-config-pat
 
 from __future__ import annotations
 
+import contextlib
 import json
 from argparse import Namespace
 from typing import Any
@@ -19,7 +20,10 @@ from slime.utils.types import Sample
 
 from warpsmith.client import shared_clients
 from warpsmith.episodes import Episode, EpisodeSettings, Reply, ToolCall
+from warpsmith.errors import Masked
 from warpsmith.rollouts import ChatFormat, SampledReply, roll_out
+
+_MAX_EPISODES_PER_SAMPLE = 8
 
 
 class _AbortedError(Exception):
@@ -27,7 +31,7 @@ class _AbortedError(Exception):
 
 
 def _clear(sample: Sample) -> None:
-    """Removes the tokens of an aborted attempt, because an episode cannot be resumed from them."""
+    """Removes the tokens of an earlier attempt, because an episode cannot be resumed from them."""
     sample.tokens, sample.weight_versions = [], []
     sample.response, sample.response_length = "", 0
     sample.loss_mask = sample.rollout_log_probs = sample.rollout_routed_experts = None
@@ -35,7 +39,18 @@ def _clear(sample: Sample) -> None:
 
 
 async def generate(args: Namespace, sample: Sample, sampling_params: dict[str, Any]) -> Sample:
-    """Fills in the sample and its reward. A masked episode has `remove_sample` set."""
+    """Fills in the sample and its reward. Raises Masked if all of its episodes are masked.
+
+    A masked episode is replaced by a new one, because slime counts every sample in its group's
+    mean, even one with `remove_sample`.
+    """
+    for _ in range(_MAX_EPISODES_PER_SAMPLE - 1):
+        with contextlib.suppress(Masked):
+            return await _play(args, sample, sampling_params)
+    return await _play(args, sample, sampling_params)
+
+
+async def _play(args: Namespace, sample: Sample, sampling_params: dict[str, Any]) -> Sample:
     if not sample.label:
         raise ValueError("the sample has no label; name the column of tasks with --label-key")
     state = sglang_rollout.GenerateState(args)
@@ -88,7 +103,7 @@ async def generate(args: Namespace, sample: Sample, sampling_params: dict[str, A
         _clear(sample)
         sample.status = Sample.Status.ABORTED
         return sample
+    sample.reward = episode.reward
     sample.status = Sample.Status.TRUNCATED if rollout.truncated else Sample.Status.COMPLETED
-    sample.reward, sample.remove_sample = episode.reward, episode.masked
     sample.metadata = {**sample.metadata, **episode.summary(), "turn_rewards": episode.rewards}
     return sample

@@ -6,17 +6,16 @@
 `ground_truth` in the data's column `reward_model` is the name of the task, or the text of a KernelBench problem;
 `extra_info` may have a `suite`, the text of a suite file with the task, or `exact_sizes` for a problem.
 The gateway is that of WARPSMITH_URL.
+
+A masked sample raises `Masked`, because verl would train on any number. verl logs the error and leaves the sample out.
 """
 from __future__ import annotations
 
 from typing import Any
 
 from warpsmith.client import shared_clients
+from warpsmith.errors import Masked
 from warpsmith.models import reward_options
-
-NEUTRAL = 0.0
-"""The score of a sample that nobody could judge. verl has no way to leave one out; this lies between the rewards of
-wrong and of right candidates, and `masked` tells which it was."""
 
 
 async def compute_score(data_source: str, solution_str: str, ground_truth: str,
@@ -28,5 +27,6 @@ async def compute_score(data_source: str, solution_str: str, ground_truth: str,
     [result] = await client.evaluate(ground_truth, [solution_str], replies=True, suite=suite, device=device,
                                      **sizes, **reward_options(kind))
     reward = result.reward(kind)
-    return {"score": NEUTRAL if reward is None else reward, "masked": reward is None, "correct": result.correct,
-            "speedup": result.speedup or 0.0}
+    if reward is None:
+        raise Masked(f"a sample is masked: {result.why_masked()}")
+    return {"score": reward, "correct": result.correct, "speedup": result.speedup or 0.0}

@@ -8,6 +8,9 @@ The file that `actor_rollout_ref.rollout.agent.agent_loop_config_path` names reg
 
 `episode` holds `EpisodeSettings`. The data's columns are those of `warpsmith.verl`, and the loop
 writes its own prompt. `actor_rollout_ref.rollout.multi_turn.format` names the tool parser.
+
+A masked episode raises `Masked`, because verl counts every returned episode in its group's mean,
+whatever its loss mask. verl logs the error and leaves the episode out.
 """
 
 from __future__ import annotations
@@ -63,7 +66,7 @@ class KernelAgentLoop(AgentLoopBase):
         return AgentLoopOutput(
             prompt_ids=rollout.prompt_ids,
             response_ids=rollout.response_ids,
-            response_mask=[0 if episode.masked else mask for mask in rollout.loss_mask],
+            response_mask=rollout.loss_mask,
             response_logprobs=rollout.log_probs if sampling_params.get("logprobs") else None,
             routed_experts=self._routed_experts,
             multi_modal_data={},

@@ -12,6 +12,8 @@ from slime.rollout.sglang_rollout import GenerateState, generate_and_rm_group
 from slime.utils.http_utils import init_http_client
 from slime.utils.types import Sample
 
+from warpsmith import Masked
+
 
 def arguments(port):
     return Namespace(
@@ -79,7 +81,9 @@ async def main():
     assert (short.status, short.loss_mask) == (Sample.Status.TRUNCATED, [1] * 50)
     assert short.reward == -0.9
     args.warpsmith = SETTINGS | {"reward": "correct ? log(-speedup) : 0"}
-    assert (await play(Sample(label=TASK))).remove_sample
+    [error] = await asyncio.gather(play(Sample(label=TASK)), return_exceptions=True)
+    assert isinstance(error, Masked), error
+    assert len(model.exchanges) > len(model.replies), "a masked episode is played again"
     await runner.cleanup()
     print("slime played the episode")
 

@@ -11,6 +11,8 @@ from verl import DataProto
 from verl.experimental.agent_loop.agent_loop import AgentLoopWorker
 from verl.workers.rollout.replica import TokenOutput
 
+from warpsmith import Masked
+
 
 class ServerClient:
     def __init__(self, model):
@@ -57,16 +59,16 @@ async def main():
         batch["rm_scores"][response][-1].item(),
     )
     figures = {name: values[0] for name, values in output.non_tensor_batch.items()}
-    assert (figures["tool_calls"], figures["correct"], figures["masked"]) == (2, True, False)
+    assert (figures["tool_calls"], figures["correct"]) == (2, True)
     assert (figures["min_global_steps"], figures["max_global_steps"]) == (1, 4)
     assert figures["turn_scores"][0] < 0 < figures["turn_scores"][1]
 
     _, short = await play(50)
     assert short.batch["response_mask"].sum() == 50
     assert round(short.batch["rm_scores"].sum().item(), 5) == -0.9
-    _, masked = await play(6000, reward="correct ? log(-speedup) : 0")
-    assert masked.non_tensor_batch["masked"][0]
-    assert not masked.batch["response_mask"].any()
+    masked = play(6000, reward="correct ? log(-speedup) : 0")
+    [error] = await asyncio.gather(masked, return_exceptions=True)
+    assert isinstance(error, Masked), error
     print("verl played the episode")
 
 
