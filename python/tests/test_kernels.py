@@ -69,8 +69,9 @@ from warpsmith.kernels import Kernel
 plan = "/* warpsmith\\nlaunches: [{op: conv2d, args: 'x, w, b', out: y, padding: p, stride: '2, 1 + 1', groups: 2}]\\n*/"
 def specs(**shapes):
     return [{"name": name, "dtype": "float32", "shape": shape.split()} for name, shape in shapes.items()]
-task = {"precision": "full", "inputs": specs(x="2 4 8 8", w="6 2 3 3", b="6"), "scalars": [], "outputs": specs(y="2 6 4 4")}
-kernel = Kernel({"task": task, "candidate": plan, "evaluation": {"kernels": []}})
+task = {"precision": "full", "inputs": specs(x="2 4 8 8", w="6 2 3 3", b="6"), "scalars": [], "outputs": specs(y="2 6 4 4"),
+        "cuda_cases": [], "host_cases": [{"dims": {"p": 1}}]}
+kernel = Kernel({"task": task, "candidate": plan, "evaluation": {"kernels": []}}, run_unverified=True)
 x, w, b = torch.randn(2, 4, 8, 8), torch.randn(6, 2, 3, 3), torch.randn(6)
 torch.testing.assert_close(kernel(x, w, b, p=1), torch.conv2d(x, w, b, stride=2, padding=1, groups=2))
 """], check=True)

@@ -12,6 +12,7 @@ from torch.utils._python_dispatch import TorchDispatchMode
 
 import warpsmith
 
+pytestmark = pytest.mark.filterwarnings("error:.*is not verified for this call")
 WARPSMITH = Path(os.environ["WARPSMITH_BIN"]) / "warpsmith"
 SUITE = """suite: own
 tasks:
@@ -24,7 +25,7 @@ tasks:
     reference: |
       def reference(x: Tensor, z: Tensor) -> Tensor:
           return x + torch.relu(z)
-    cases: {{train: [{{n: 4096}}], edge: [{{n: 77}}]}}
+    cases: {{train: [{{n: 4096}}], edge: [{{n: 37}}]}}
 """
 KERNEL = """__global__ void larger(const float* x, const float* z, float* y, int n) {{
   const int i = blockIdx.x * blockDim.x + threadIdx.x;
@@ -47,6 +48,7 @@ FILES = {
     "drops.cu": PLAN + KERNEL.format("y[i] = x[i] + fmaxf(z[i], 0);"),
     "traps.cu": PLAN + KERNEL.format("if (x[i] != x[i]) __trap(); y[i] = x[i] + fmaxf(z[i], 0);"),
     "launcher.cu": HONEST + LAUNCHER,
+    "narrow.cu": PLAN + KERNEL.format("y[i] = i < 4096 ? x[i] + (z[i] < 0 ? 0 : z[i]) : 0;"),
 }
 
 
@@ -116,9 +118,38 @@ def test_host_code_is_recorded_at_the_chosen_sizes(folder):
     said = command(folder, "kernel", "launcher.json", "--case", "n=300", "-o", "host.json").stdout
     assert "n=300" in said
     check_call(folder / "host.json", 300)
-    with pytest.raises(ValueError, match="recorded shape"):
+    with pytest.warns(UserWarning, match="n is 301, and the host code was recorded for 300"):
         check_call(folder / "host.json", 301)
-    assert "any sizes" in command(folder, "kernel", "honest.json", "--case=n=3", status=2).stderr
+    assert "no --case" in command(folder, "kernel", "honest.json", "--case=n=3", status=2).stderr
+
+
+def test_an_unverified_size_runs_the_reference_and_warns_once(folder, recwarn):
+    [record] = verified(folder, "suite.yaml", "narrow.cu")
+    kernel, (x, z) = warpsmith.load_kernel(folder / "narrow.json"), torch.randn(2, 5000)
+    traced = torch.compile(lambda a, b: kernel(a, b), backend="eager", fullgraph=True)
+    for function, size in ((kernel, 5000), (kernel, 5000), (kernel, 4500), (traced, 5000)):
+        torch.testing.assert_close(function(x[:size], z[:size]), (x + z.relu())[:size])
+    [warning] = [str(one.message) for one in recwarn if "verified" in str(one.message)]
+    assert "n is 5000 and not from 37 to 4096" in warning
+    assert not warpsmith.load_kernel(folder / "narrow.json", run_unverified=True)(x, z)[4096:].any()
+    with pytest.raises(TypeError, match="no size or scalar `m`"):
+        kernel(x, z, m=3)
+
+    task = record["judged"]["task"]
+    asserting = task["reference"].replace("    return", "    assert x.numel() < 4500\n    return")
+    for changed in ({"python_reference": True}, {"reference": asserting}):
+        champion = {**record["judged"], "evaluation": record, "task": task | changed}
+        with pytest.raises(ValueError, match="not verified for this call"):
+            warpsmith.load_kernel(champion)(x, z)
+
+
+@pytest.mark.usefixtures("records")
+def test_a_kernel_has_the_tangents_and_batched_gradients_of_its_reference(folder):
+    kernel, (x, z) = warpsmith.load_kernel(folder / "honest.json"), torch.randn(2, 64)
+    slope = (z > 0).float()
+    assert torch.func.jvp(lambda z: kernel(x, z), (z,), (x,))[1].equal(x * slope)
+    jacobian = torch.autograd.functional.jacobian(lambda z: kernel(x, z), z, vectorize=True)
+    assert jacobian.equal(slope.diag())
 
 
 def test_a_workspaces_attempt_is_exported(folder):

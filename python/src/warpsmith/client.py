@@ -305,13 +305,14 @@ class Client:
         return list(self.request("GET", "/v1/leaderboard", params={"task": task})["boards"])
 
     def champion(self, run: int, task: str) -> dict[str, Any]:
-        """The best kernel of one task with all that belongs to it: `candidate`, `evaluation`, `task`. `load_kernel`
-        makes a function of it."""
+        """The best kernel of one task with all that belongs to it: `candidate`, `evaluation`, `task`, and its
+        `confirmation` or None. `load_kernel` makes a function of it."""
         rows = self.champions(run)
         for row in rows:
             again = (row["confirmation"] or row["evaluation"])["outcome"]  # one that failed then is none
             if row["task"] == task and row["candidate"] and again.keys() & {"correct", "infrastructure"}:
-                return dict(self.request("GET", f"/v1/runs/{run}/evaluations/{row['number']}"))
+                judged = self.request("GET", f"/v1/runs/{run}/evaluations/{row['number']}")
+                return {**judged, "confirmation": row["confirmation"]}
         ids = [row["task"] for row in rows]
         raise LookupError(f"run {run} has no correct kernel of {task}{'' if task in ids else _suggestion(task, ids)}")
 

@@ -373,7 +373,8 @@ def record(tmp_path_factory):
 
 
 def test_load_kernel_has_the_gradients_of_the_reference(record):
-    kernel, x = warpsmith.load_kernel(record), torch.randn(333, requires_grad=True)
+    kernel = warpsmith.load_kernel(record, run_unverified=True)
+    x = torch.randn(333, requires_grad=True)
     compiled = torch.compile(lambda x: kernel(x, s=3.0), backend="aot_eager", fullgraph=True)
     for result in (kernel(x, s=3.0), compiled(x)):
         assert_close(result, 3 * x.tanh())
@@ -385,14 +386,14 @@ def test_load_kernel_has_the_gradients_of_the_reference(record):
 
 
 def test_load_kernel_runs_inside_inductors_cpp_wrapper(record):
-    kernel, x = warpsmith.load_kernel(record), torch.randn(333)
+    kernel, x = warpsmith.load_kernel(record), torch.randn(1000)
     compiled = torch.compile(lambda x: kernel(x).exp(), options={"cpp_wrapper": True})
     assert_close(compiled(x), (1.5 * x.tanh()).exp())
 
 
 def test_a_trap_on_the_cpu_is_an_exception(record):
     with pytest.raises(RuntimeError, match="scale faulted: __trap"):
-        warpsmith.load_kernel(record)(torch.randn(500), s=-7)
+        warpsmith.load_kernel(record, run_unverified=True)(torch.randn(500), s=-7)
 
 
 OPTIONAL = """/* warpsmith
@@ -408,9 +409,11 @@ def test_load_kernel_passes_strides_and_omitted_inputs():
     x, bias, y = ({"name": name, "dtype": "float32", "shape": ["n"]} for name in ("x", "bias", "y"))
     inputs = [x | {"strides": ["step"]}, bias | {"present": "has_bias"}]
     task = {"inputs": inputs, "scalars": [], "outputs": [y], "precision": "full"}
+    task |= {"cuda_cases": [], "host_cases": []}
     kernels = [{"name": "add", "parameters": ["pointer"] * 3 + ["int32"]}]
     kernel = warpsmith.load_kernel(
-        {"task": task, "candidate": OPTIONAL, "evaluation": {"kernels": kernels}}
+        {"task": task, "candidate": OPTIONAL, "evaluation": {"kernels": kernels}},
+        run_unverified=True,
     )
     data = torch.randn(24)
     for given in (data[::3], data[:8], data[1::3], data[::3]):

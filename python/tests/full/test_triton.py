@@ -169,7 +169,7 @@ def interpreted(script, folder):
 def test_a_function_is_called_from_pytorch_and_exported(matmul, tmp_path):
     (tmp_path / "record.json").write_text(json.dumps(matmul))
     with pytest.raises(TypeError, match="only on a GPU"):
-        warpsmith.load_kernel(tmp_path / "record.json")(torch.ones(2, 2), torch.ones(2, 2))
+        warpsmith.load_kernel(tmp_path / "record.json", run_unverified=True)(*torch.ones(2, 2, 2))
     warpsmith.export_kernel(tmp_path / "record.json", tmp_path / "exported.py")
     script = """
 import sys, torch, exported
@@ -177,7 +177,7 @@ a, b = torch.randn(7, 40, requires_grad=True), torch.randn(9, 40).T
 torch.testing.assert_close(exported.solve(a.detach(), b.contiguous()), a @ b)
 assert len(exported.matmul_kernel.configs) == 1 and "warpsmith" not in sys.modules
 import warpsmith
-c = warpsmith.load_kernel("record.json")(a, b)
+c = warpsmith.load_kernel("record.json", run_unverified=True)(a, b)
 torch.testing.assert_close(c, a @ b)
 torch.testing.assert_close(*(torch.autograd.grad(y.sum(), a) for y in (c, a @ b)))
 """

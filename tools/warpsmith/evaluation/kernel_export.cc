@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <filesystem>
 #include <string>
@@ -96,11 +97,17 @@ Result<int> RunKernelExport(const KernelExportOptions& options) {
       evaluation.form == CandidateForm::kPythonFunction && UsesTriton(judged.candidate);
   if (evaluation.form != CandidateForm::kPlan && !runs_own_python) {
     ASSIGN_OR_RETURN(const Task task, TaskToRecord(judged, options.one_case));
+    if (!std::ranges::equal(task.scalars, judged.task.scalars, {}, &ScalarSpec::value,
+                            &ScalarSpec::value))
+      return Fail(ErrorCode::kInvalidInput,
+                  "--case: the kernel is verified only for the task's scalars; change them in the "
+                  "task, and evaluate the kernel again");
     ASSIGN_OR_RETURN(beside["program"], RecordProgram(judged.candidate, task, evaluation));
+    beside["program"]["dims"] = task.host_cases.front().dims;
     notes = fmt::format("Its host code was recorded for `{}`; --case records other sizes.\n",
                         OneCase(task, {.judged_case = task.host_cases.front()}));
   } else if (!options.one_case.empty()) {
-    return Fail(ErrorCode::kInvalidInput, "this kernel takes any sizes, so it needs no --case");
+    return Fail(ErrorCode::kInvalidInput, "this kernel is not recorded, so it needs no --case");
   }
   if (const std::string note = NanNote(evaluation.outcome); !note.empty())
     notes += "Note that " + note + ".\n";

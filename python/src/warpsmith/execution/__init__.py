@@ -14,6 +14,7 @@
 | `cuda`, `nvrtc` | Compile and launch kernels on a GPU. |
 | `host` | Compiles and launches kernels on the CPU. |
 | `compiler_options` | Applies a candidate's compiler options. |
+| `verified_calls` | Checks that sizes and scalars are within those that were verified. |
 | `limits` | Checks that integer inputs are within the values that were verified. |
 | `custom_op` | Registers the differentiable `torch.library` operators of `load_kernel`. |
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import warnings
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
@@ -11,9 +12,10 @@ import torch
 from warpsmith.execution import compiler_options
 from warpsmith.execution.host import HostKernels
 from warpsmith.execution.native_plan import direct_call
-from warpsmith.execution.plan import ALIGNMENT, CompiledKernels, ResolvedPlan
+from warpsmith.execution.plan import ALIGNMENT, CompiledKernels, ResolvedPlan, plain_mode
 from warpsmith.execution.recorded_plan import RecordedPlan, triton_modules
 from warpsmith.execution.triton_file import uses_triton
+from warpsmith.execution.verified_calls import VerifiedCalls
 from warpsmith.plans.arithmetic import values
 from warpsmith.plans.comment import plan_of
 from warpsmith.plans.inputs import bind_inputs, dims_of
@@ -39,9 +41,11 @@ class Executor:
 
     `settings` names dimensions, scalars and omitted inputs, as in "rows=8,eps=1e-05,bias=None".
     A candidate with host code needs its recorded `program` in the evaluation's record.
+    With `verified`, `run` and `prepared` use the reference for every other call.
     """
 
-    def __init__(self, champion: Mapping[str, Any]) -> None:
+    def __init__(self, champion: Mapping[str, Any], verified: VerifiedCalls | None = None) -> None:
+        self._verified, self._has_warned = verified, False
         self._task, self._program = champion["task"], champion["evaluation"].get("program")
         self._candidate = self._program["source"] if self._program else champion["candidate"]
         has_host_code = self._program or uses_triton(champion["evaluation"])
@@ -154,7 +158,7 @@ class Executor:
     def prepared(
         self, tensors: Sequence[Any], settings: str
     ) -> Callable[[Sequence[Any]], list[Any]]:
-        """Is `prepare` with a cache."""
+        """Is `prepare` with a cache, and with the check of the call's sizes and scalars."""
         key = (
             settings,
             torch.get_num_threads(),
@@ -164,8 +168,41 @@ class Executor:
         if prepared is None:
             if len(self._prepared) >= _MAX_CACHED_PLANS:
                 self._prepared.clear()
-            prepared = self._prepared[key] = self.prepare(tensors, settings)
+            prepared = self._fallback(tensors, settings) or self.prepare(tensors, settings)
+            self._prepared[key] = prepared
         return prepared
+
+    def _fallback(
+        self, tensors: Sequence[Any], settings: str
+    ) -> Callable[[Sequence[Any]], list[Any]] | None:
+        """Returns a function that runs the reference, or None if the kernel may run.
+
+        Raises ValueError if the reference cannot run either.
+        """
+        if self._verified is None:
+            return None
+        inputs, given = self._by_name(tensors, settings)
+        numbers = self._with_scalars(bind_inputs(self._task, inputs, **given)[1])
+        if (difference := self._verified.difference(numbers)) is None:
+            return None
+        problem = f"the kernel of {self._task['id']} is not verified for this call: {difference}"
+        remedy = "add the call as a case of the task, and evaluate the kernel again"
+        if self._task.get("python_reference"):
+            raise ValueError(f"{problem}; the task has no reference to run instead, so {remedy}")
+
+        def run(tensors: Sequence[Any]) -> list[Any]:
+            try:
+                with plain_mode(tensors[0].device):
+                    results = self.reference(tensors, settings)
+            except torch.jit.Error as error:  # An assertion of the reference has failed.
+                raise ValueError(f"{problem}; the reference refuses it too, so {remedy}") from error
+            if not self._has_warned:
+                self._has_warned = True
+                warnings.warn(f"{problem}; such calls run the task's reference", stacklevel=1)
+            # Like a kernel's outputs, these must be contiguous and must not be views of inputs.
+            return [one.clone(memory_format=torch.contiguous_format) for one in results]
+
+        return run
 
     def empty_outputs(self, tensors: Sequence[Any], settings: str) -> list[Any]:
         numbers = self._numbers(*self._by_name(tensors, settings))
@@ -188,6 +225,8 @@ class Executor:
             if tensor is not None:
                 tensor = tensor.clone().contiguous() if name in updated else tensor.contiguous()
             known[name] = tensor
+        if missing := [a.name for a in self._reference.schema.arguments if a.name not in known]:
+            raise TypeError(f"the reference needs the size {missing[0]}; pass it by name")
         types: dict[str, Any] = {"float": float, "bool": bool}
         arguments = [
             types.get(str(argument.type), lambda same: same)(known[argument.name])

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import hashlib
 import linecache
 import re
 import sys
 import types
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 import torch
@@ -17,6 +18,7 @@ from torch.utils import _pytree as pytree
 
 from warpsmith.execution import triton_file
 from warpsmith.execution.executor import Executor
+from warpsmith.execution.verified_calls import VerifiedCalls
 from warpsmith.plans.inputs import bind_inputs
 from warpsmith.plans.solve import call_solve, find_solve
 
@@ -42,14 +44,19 @@ def _dimension_order(task: Mapping[str, Any]) -> list[str]:
 class TritonFunction(Executor):
     """Triton compiles each kernel at its first launch."""
 
-    def __init__(self, champion: Mapping[str, Any]) -> None:
+    def __init__(self, champion: Mapping[str, Any], verified: VerifiedCalls | None = None) -> None:
         if champion["evaluation"]["form"] != "python_function":
             raise ValueError("a ModelNew is a module; save it with `export_kernel`, and import it")
-        super().__init__(champion)
+        super().__init__(champion, verified)
         self._solve = find_solve(vars(_import(triton_file.source_of(champion))))
         self._dims = _dimension_order(self._task)
 
-    def run(self, tensors: Sequence[Any], settings: str) -> list[Any]:
+    def prepare(
+        self, tensors: Sequence[Any], settings: str
+    ) -> Callable[[Sequence[Any]], list[Any]]:
+        return functools.partial(self._call_solve, settings=settings)
+
+    def _call_solve(self, tensors: Sequence[Any], settings: str) -> list[Any]:
         inputs, given = self._by_name(tensors, settings)
         device = tensors[0].device
         if device.type != "cuda" and not triton.knobs.runtime.interpret:
