@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "common/suite/launcher_signature.h"
 #include "common/suite/run_file.h"
 #include "gateway/core/route_builders.h"
 #include "gateway/core/run_submission.h"
@@ -118,6 +119,13 @@ Result<AskSteps> ReadEpisode(const Call& call) {
     return Fail(ErrorCode::kInvalidInput, "the episode or step number is out of range");
   return AskSteps{{RunId(run), GroupId(group), static_cast<uint32_t>(episode)},
                   static_cast<uint32_t>(first)};
+}
+
+// Clients write a prompt for the candidate from this JSON, and a launcher's needs the signature.
+Json JudgedCandidateJson(const JudgedCandidate& judged) {
+  Json json = ToJson(judged);
+  json["task"]["launcher_signature"] = LauncherSignature(judged.task);
+  return json;
 }
 
 }  // namespace
@@ -269,7 +277,8 @@ std::vector<Route> RoutesOfRuns() {
             ASSIGN_OR_RETURN(GetEvaluation request, AboutRun<GetEvaluation>(call));
             ASSIGN_OR_RETURN(request.number, ReadNumber(call.path, "number", 0));
             return request;
-          })};
+          },
+          JudgedCandidateJson)};
 }
 
 }  // namespace warpsmith

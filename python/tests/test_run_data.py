@@ -1,5 +1,6 @@
 """What a run found, as data and as functions."""
 import json
+import math
 import re
 
 import pyarrow.parquet
@@ -7,6 +8,8 @@ import pytest
 from conftest import ROOT
 
 import warpsmith
+from warpsmith import run_data
+from warpsmith.prompts import prompt_of
 
 
 @pytest.fixture(scope="module")
@@ -53,3 +56,27 @@ def test_models_are_asked_as_the_programs_ask_them(client):
     golden = re.sub(r"(?m)^(Turns left|Your reply may have).*\n", "", golden)
     text = client.prompt("starter/softmax_rows")[1]["content"]
     assert text[text.index("# Format"):] == golden[golden.index("# Format"):]
+
+
+@pytest.mark.parametrize(("form", "triton", "asked", "expected", "language"), [
+    ("python_function", [True], "plan", "triton", "python"), ("launcher", [False], "triton", "launcher", "cuda"),
+    ("plan", [False], "triton", "plan", "cuda"), ("plan", [], "triton", "triton", "python")])
+def test_a_conversation_asks_for_the_form_of_its_answer(client, form, triton, asked, expected, language):
+    record = next(warpsmith.records(client, 1))
+    record.evaluation |= {"form": form, "kernels": [{"triton": one} for one in triton]}
+    record.asked_form = asked
+    *prompt, answer = record.chat()["messages"]
+    assert prompt == prompt_of(record.task, record.evaluation["device"], form=expected)
+    assert answer["content"].startswith(f"```{language}\n")
+
+
+def test_a_masked_turn_has_no_reward(client, tmp_path, monkeypatch):
+    judged = run_data.retained_evaluation(client, 1, 1)
+    judged["evaluation"]["outcome"] = {"infrastructure": {"kind": "worker_lost"}}
+    monkeypatch.setattr(run_data, "retained_evaluation", lambda *_: judged)
+    record = next(warpsmith.records(client, 1))
+    assert math.isnan(record.reward)
+    warpsmith.to_jsonl(tmp_path / "run.jsonl", [record])
+    warpsmith.to_parquet(tmp_path / "run.parquet", [record])
+    assert json.loads((tmp_path / "run.jsonl").read_text())["reward"] is None
+    assert pyarrow.parquet.read_table(tmp_path / "run.parquet")["reward"].to_pylist() == [None]

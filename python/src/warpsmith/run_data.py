@@ -3,17 +3,19 @@ from __future__ import annotations
 
 import itertools
 import json
+import math
 import os
 import pathlib
 import warnings
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
-from pydantic import BaseModel
+from pydantic import BaseModel, field_serializer
 
 from warpsmith.client import Client
 from warpsmith.errors import Refused
-from warpsmith.prompts import Message, prompt_of
+from warpsmith.execution.triton_file import uses_triton
+from warpsmith.prompts import FORMS, Message, prompt_of
 
 
 class Record(BaseModel):
@@ -26,7 +28,7 @@ class Record(BaseModel):
     candidate: str
     evaluation: dict[str, Any]
     reward: float
-    """0 where nobody could judge it: its outcome is `infrastructure`."""
+    """It is NaN if the turn is masked, which files store as null. The outcome is then `infrastructure`."""
     turn: int
     """Of its episode, from 0."""
     policy_step: int
@@ -34,11 +36,28 @@ class Record(BaseModel):
     generation: dict[str, Any] | None = None
     """What the policy wrote: its `text`, its prompt as the texts `system` and `user` and as token ids in `prompt`,
     and the reply's `ids` with their `log_probs`."""
+    asked_form: str = "plan"
+    """The run's prompts asked for this form."""
+
+    @field_serializer("reward")
+    def _reward_or_null(self, reward: float) -> float | None:
+        return None if math.isnan(reward) else reward
+
+    def _form(self) -> str:
+        """Returns the form that describes the candidate, because a run accepts any form in a reply. That is the run's
+        own form if the candidate has no compiled kernel, or if no prompt asks for its kind."""
+        if not self.evaluation["kernels"]:
+            return self.asked_form
+        if uses_triton(self.evaluation):
+            return "triton_model_new" if self.evaluation["form"] == "model_new" else "triton"
+        return self.evaluation["form"] if self.evaluation["form"] in FORMS else self.asked_form
 
     def chat(self) -> dict[str, list[Message]]:
-        """The candidate as an answer to its task, in the form that supervised trainers take."""
-        answer = {"role": "assistant", "content": f"```cuda\n{self.candidate.rstrip()}\n```"}
-        return {"messages": [*prompt_of(self.task, self.evaluation["device"]), answer]}
+        """Returns a conversation for supervised trainers: a first prompt for the candidate's form, and the candidate."""
+        form = self._form()
+        is_cuda = form in ("plan", "launcher") and self.evaluation["form"] in ("plan", "launcher")
+        answer = {"role": "assistant", "content": f"```{'cuda' if is_cuda else 'python'}\n{self.candidate.rstrip()}\n```"}
+        return {"messages": [*prompt_of(self.task, self.evaluation["device"], form=form), answer]}
 
 
 def retained_evaluation(client: Client, run: int, number: int) -> Any:
@@ -54,11 +73,14 @@ def retained_evaluation(client: Client, run: int, number: int) -> Any:
 
 def records(client: Client, run: int) -> Iterator[Record]:
     """All of a run, in the order in which they were judged; each is fetched when it is asked for."""
-    for number, point in enumerate(client.request("GET", f"/v1/runs/{run}/history")["evaluations"], 1):
+    history = client.request("GET", f"/v1/runs/{run}/history")
+    form = history["spec"]["policy_settings"].get("form", "plan")
+    for number, point in enumerate(history["evaluations"], 1):
         if (judged := retained_evaluation(client, run, number)) is None:
             continue
-        yield Record(run=run, number=number, reward=point["reward"], turn=point["turn"], policy_step=point["step"],
-                     **judged)
+        reward = math.nan if "infrastructure" in judged["evaluation"]["outcome"] else point["reward"]
+        yield Record(run=run, number=number, reward=reward, turn=point["turn"], policy_step=point["step"],
+                     asked_form=form, **judged)
 
 
 def to_jsonl(path: str | os.PathLike[str], rows: Iterable[BaseModel | Mapping[str, Any]]) -> None:
