@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "common/base/parse.h"
+#include "common/net/peer_user.h"
 
 namespace warpsmith {
 namespace {
@@ -50,7 +51,7 @@ struct Connection {
   asio::io_context context;
   Protocol::socket socket{context};
 
-  void Serve(const HttpListener::Handler& handler) {
+  void Serve(const HttpListener::Handler& handler, bool only_owner) {
     boost::beast::flat_buffer buffer;
     http::request<http::string_body> request;
     bool read = false;
@@ -63,12 +64,15 @@ struct Connection {
       context.run();  // The aborted read still refers to the buffers above.
       return;
     }
-    HttpResponse reply =
-        handler({std::string(request.method_string()), std::string(request.target()),
-                 std::string(request[http::field::authorization]), request.body()});
+    HttpResponse reply{403, R"({"error": "without a key, the puller serves only its own user"})"};
+    if (!only_owner || PeerIsOwner(socket.native_handle()))
+      reply = handler({std::string(request.method_string()), std::string(request.target()),
+                       std::string(request[http::field::authorization]), request.body()});
     http::response<http::string_body> response;
     response.result(static_cast<unsigned>(reply.status));
-    response.set(http::field::content_type, "application/json");
+    const bool has_metrics = request.target() == "/metrics" && reply.status == 200;
+    response.set(http::field::content_type,
+                 has_metrics ? "text/plain; version=0.0.4" : "application/json");
     response.keep_alive(false);
     response.body() = std::move(reply.body);
     response.prepare_payload();
@@ -83,6 +87,7 @@ struct HttpListener::Parts {
   asio::io_context context;
   asio::basic_socket_acceptor<Protocol> acceptor{context};
   std::atomic<int> connections = 0;
+  bool only_owner = false;
 };
 
 HttpListener::HttpListener() : parts_(std::make_unique<Parts>()) {}
@@ -92,6 +97,7 @@ Result<std::unique_ptr<HttpListener>> HttpListener::Open(const std::string& addr
                                                          bool local_only) {
   ASSIGN_OR_RETURN(const Protocol::endpoint endpoint, EndpointOf(address, local_only));
   std::unique_ptr<HttpListener> listener(new HttpListener());
+  listener->parts_->only_owner = local_only;
   auto& acceptor = listener->parts_->acceptor;
   try {
     acceptor.open(endpoint.protocol());
@@ -115,7 +121,7 @@ void HttpListener::Serve(const Handler& handler) {
     if (error || parts_->connections >= kMostConnections) continue;
     ++parts_->connections;
     std::thread([this, &handler, connection = std::move(connection)] {
-      connection->Serve(handler);
+      connection->Serve(handler, parts_->only_owner);
       --parts_->connections;
     }).detach();
   }

@@ -21,6 +21,7 @@ class HttpListener {
 
   // `address` is IP:PORT or the absolute path of a Unix socket. kInvalidInput: it is neither, or
   // other hosts could reach it although `local_only` is set. kExhausted: it cannot be bound.
+  // With `local_only`, other users of this machine get status 403.
   [[nodiscard]] static Result<std::unique_ptr<HttpListener>> Open(const std::string& address,
                                                                   bool local_only);
   HttpListener(const HttpListener&) = delete;

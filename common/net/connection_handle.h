@@ -15,6 +15,7 @@ class ConnectionHandle {
   explicit ConnectionHandle(int fd) : fd_(fd), socket_(InodeOf(fd)) {}
 
   [[nodiscard]] int fd() const { return fd_; }
+  [[nodiscard]] ino_t inode() const { return socket_; }
   [[nodiscard]] bool IsOpen() const { return socket_ != 0 && InodeOf(fd_) == socket_; }
 
   // Ends the connection, after which libzmq discards it. Returns false if it had ended already.

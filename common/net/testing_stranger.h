@@ -56,10 +56,10 @@ class Stranger {
   }
   // All of a handshake without keys (https://rfc.zeromq.org/spec/23).
   void GreetAsARouter() {
-    Say(Greeting());
-    char theirs[65];  // greeting, and the beginning of its READY
-    EXPECT_EQ(::recv(fd_, theirs, sizeof theirs, MSG_WAITALL), 65);
-    Say(std::string("\x04\x1c\x05READY\x0bSocket-Type\0\0\0\x06ROUTER", 30));
+    Greet(std::string("\x04\x1c\x05READY\x0bSocket-Type\0\0\0\x06ROUTER", 30));
+  }
+  void GreetAsTheDealerW1() {
+    Greet(std::string("\x04\x2b\x05READY\x0bSocket-Type\0\0\0\6DEALER\x08Identity\0\0\0\2w1", 45));
   }
   bool IsClosed() {
     char byte;
@@ -70,6 +70,12 @@ class Stranger {
   }
 
  private:
+  void Greet(const std::string& ready) {
+    Say(Greeting());
+    char theirs[65];  // greeting, and the beginning of its READY
+    EXPECT_EQ(::recv(fd_, theirs, sizeof theirs, MSG_WAITALL), 65);
+    Say(ready);
+  }
   static std::string Greeting() {
     return std::string("\xff\0\0\0\0\0\0\0\x01\x7f\x03\0NULL", 16) + std::string(48, '\0');
   }

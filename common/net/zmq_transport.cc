@@ -20,6 +20,7 @@
 #include "common/base/random.h"
 #include "common/base/unique_fd.h"
 #include "common/net/key_revocation.h"
+#include "common/net/local_admission.h"
 #include "common/net/this_host.h"
 
 namespace warpsmith {
@@ -144,14 +145,20 @@ bool SomebodyListensAt(const std::string& endpoint) {
   return ::connect(probe.get(), reinterpret_cast<sockaddr*>(&address), sizeof address) == 0;
 }
 
-// Says who may connect (ZAP, https://rfc.zeromq.org/spec/27), on a thread of its own. Without it
-// CURVE lets in whoever has a key at all.
+// Decides which peers may connect (ZAP, https://rfc.zeromq.org/spec/27), on a thread of its own.
+// With keys it admits the cluster's keys, and without any the programs of this process's user.
 class Doorkeeper {
  public:
-  Doorkeeper(zmq::context_t& context, ServerKeys keys)
-      : keys_(std::move(keys)), asked_(context, zmq::socket_type::rep) {
+  // The server must not listen yet, because libzmq admits every peer while no handler is bound.
+  Doorkeeper(zmq::context_t& context, std::optional<ServerKeys> keys)
+      : keys_(std::move(keys)), asked_(context, zmq::socket_type::router) {
     asked_.set(zmq::sockopt::linger, 0);
     asked_.bind("inproc://zeromq.zap.01");
+  }
+
+  // `endpoint` is the address that the server has bound.
+  void Start(const std::string& endpoint) {
+    if (!keys_) local_.emplace(endpoint);
     // Like ZeroMQ's own threads this one leaves signals to the program's.
     sigset_t all, before;
     ::sigfillset(&all);
@@ -160,44 +167,65 @@ class Doorkeeper {
     ::pthread_sigmask(SIG_SETMASK, &before, nullptr);
   }
   // The context has been shut down, which ends the thread's wait.
-  ~Doorkeeper() { thread_.join(); }
+  ~Doorkeeper() {
+    if (thread_.joinable()) thread_.join();
+  }
 
  private:
+  // Its frames are the sender, a delimiter, the version, the request's id, the domain, the address,
+  // the identity, the mechanism and the credentials.
+  using Request = std::vector<std::string>;
+
   void Serve() {
     try {
-      for (;;) Answer();
+      for (;;) {
+        const std::vector<Request> requests = AwaitRequests();
+        // One look at the connections serves all of a burst's requests.
+        const bool only_owners = local_ && local_->CloseOtherUsersConnections();
+        for (const Request& request : requests)
+          Answer(request, only_owners ? "" : UserOfKey(request));
+      }
     } catch (const zmq::error_t& error) {
       CHECK(error.num() == ETERM, error.what());
     }
     asked_.close();
   }
 
-  void Answer() {
-    // version, request, domain, address, identity, mechanism, credentials
-    std::vector<std::string> parts;
+  std::vector<Request> AwaitRequests() {
+    std::vector<Request> requests;
     zmq::message_t part;
-    do {
-      while (!asked_.recv(part)) {
-      }
-      parts.push_back(part.to_string());
-    } while (part.more());
-    std::optional<PeerIdentity> who;
-    char text[41] = "";
-    if (parts.size() == 7 && parts[5] == "CURVE" && parts[6].size() == 32) {
-      ::zmq_z85_encode(text, reinterpret_cast<const uint8_t*>(parts[6].data()), 32);
-      who = keys_.admit(text);
+    while (
+        asked_.recv(part, requests.empty() ? zmq::recv_flags::none : zmq::recv_flags::dontwait)) {
+      Request& request = requests.emplace_back(1, part.to_string());
+      while (part.more() && asked_.recv(part)) request.push_back(part.to_string());
     }
-    const std::string user =
-        who ? fmt::format("{}/{}/{}/{}", ToString(who->role), who->name, who->tenant, text) : "";
+    return requests;
+  }
+
+  std::optional<std::string> UserOfKey(const Request& request) const {
+    if (!keys_ || request.size() != 9 || request[7] != "CURVE" || request[8].size() != 32)
+      return std::nullopt;
+    char text[41] = "";
+    ::zmq_z85_encode(text, reinterpret_cast<const uint8_t*>(request[8].data()), 32);
+    const std::optional<PeerIdentity> who = keys_->admit(text);
+    if (!who) return std::nullopt;
+    return fmt::format("{}/{}/{}/{}", ToString(who->role), who->name, who->tenant, text);
+  }
+
+  // A peer without a `user` is refused.
+  void Answer(const Request& request, const std::optional<std::string>& user) {
+    CHECK(request.size() > 3, "libzmq sends whole requests");
     // 300: not now. Whoever hears 400 never tries again, and its key may be let in a minute later.
-    const std::string answer[] = {"1.0", parts.size() > 1 ? parts[1] : "", who ? "200" : "300",
-                                  who ? "OK" : "no key of this cluster", user};
+    const std::string answer[] = {
+        request[0],       "", "1.0", request[3], user ? "200" : "300", user ? "OK" : "not admitted",
+        user.value_or("")};
     for (const std::string& frame : answer)
       asked_.send(zmq::buffer(frame), zmq::send_flags::sndmore);
     asked_.send(zmq::message_t(), zmq::send_flags::none);  // no metadata
   }
 
-  const ServerKeys keys_;
+  const std::optional<ServerKeys> keys_;
+  std::optional<LocalAdmission> local_;
   zmq::socket_t asked_;
   std::thread thread_;
 };
@@ -257,11 +285,13 @@ struct ZmqTransport::Socket {
   }
 
   // Before it binds.
-  void Admit(ServerKeys keys) {
-    socket.set(zmq::sockopt::curve_server, true);
-    socket.set(zmq::sockopt::curve_secretkey, keys.own.secret_key);
+  void Admit(std::optional<ServerKeys> keys) {
+    if (keys) {
+      socket.set(zmq::sockopt::curve_server, true);
+      socket.set(zmq::sockopt::curve_secretkey, keys->own.secret_key);
+      revocation.emplace(*keys);
+    }
     socket.set(zmq::sockopt::zap_domain, "warpsmith");
-    revocation.emplace(keys);
     doorkeeper.emplace(context, std::move(keys));
   }
 
@@ -428,7 +458,7 @@ struct ZmqTransport::Socket {
   TimePoint next_look{};
   TimePoint counted{};  // events, last
   zmq::context_t context{1};
-  std::optional<Doorkeeper> doorkeeper;  // of a router with keys
+  std::optional<Doorkeeper> doorkeeper;  // of a router
   zmq::socket_t socket;
   zmq::socket_t monitor;
   UniqueFd wake{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
@@ -516,10 +546,12 @@ Result<std::unique_ptr<RouterTransport>> RouterTransport::Bind(const std::string
     socket->socket.set(zmq::sockopt::router_handover, true);
     socket->socket.set(zmq::sockopt::router_mandatory, true);
     socket->socket.set(zmq::sockopt::backlog, 4096);  // after a restart all come at once
-    if (keys) socket->Admit(std::move(*keys));
+    socket->Admit(std::move(keys));
     socket->socket.set(zmq::sockopt::ipv6, UsesIpv6(endpoint));
     socket->socket.bind(endpoint);
-    socket->guard.Listen(socket->socket.get(zmq::sockopt::last_endpoint));
+    const std::string bound = socket->socket.get(zmq::sockopt::last_endpoint);
+    socket->guard.Listen(bound);
+    socket->doorkeeper->Start(bound);
   } catch (const zmq::error_t& error) {
     return AddressError("bind", endpoint, error);
   }

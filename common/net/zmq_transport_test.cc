@@ -16,6 +16,7 @@
 
 #include "common/base/random.h"
 #include "common/net/testing_stranger.h"
+#include "tests/support/other_user.h"
 #include "tests/support/reserved_port.h"
 
 namespace warpsmith {
@@ -228,6 +229,25 @@ TEST(ZmqTransport, StrangersDisturbNobody) {
   EXPECT_GE(lost(), 2u) << "closed connections are counted";
 }
 
+TEST(ZmqTransport, WithoutKeysAnotherUserIsNotAdmitted) {
+  if (!AsOtherUser::IsPossible()) GTEST_SKIP() << "only root can act as another user";
+  auto coordinator = Coordinator();
+  std::unique_ptr<DealerTransport> others;
+  {
+    const AsOtherUser other;  // libzmq's threads inherit the user.
+    others = Worker(*coordinator, "other");
+  }
+  const auto deadline = std::chrono::steady_clock::now() + kPatience;
+  while (coordinator->counters().disconnections < 2) {
+    ASSERT_LT(std::chrono::steady_clock::now(), deadline);
+    ASSERT_FALSE(others->Send({"", "cancel the run"}));
+    ASSERT_FALSE(coordinator->Receive(milliseconds(5)));
+  }
+  auto worker = Worker(*coordinator, "w1");
+  ExpectConversation(*coordinator, *worker, "w1");
+  EXPECT_FALSE(coordinator->Send({"other", "a job"}));
+}
+
 TEST(ZmqTransport, WhatHalfMessagesHoldIsBoundedAndWhoeverHoldsMostGoes) {
   auto router = *RouterTransport::Bind("tcp://127.0.0.1:*", {}, {.held_bytes = 4 << 20});
   auto worker = Worker(*router, "w1");
@@ -371,8 +391,8 @@ TEST(ZmqTransport, WhatWaitedForAPeerGoesWithIt) {
   ExpectConversation(*router, *worker, "w2");
   {
     Stranger deaf(router->endpoint());
-    deaf.Say(
-        std::string("\x03\0w1\x02\0x", 7));  // its name and a message, in ZeroMQ's first protocol
+    deaf.GreetAsTheDealerW1();
+    deaf.Say(std::string("\0\1x", 3));
     ASSERT_TRUE(router->Receive(kPatience));
     while (router->Send({"w1", std::string(kMaxMessageBytes, 'x')})) {
     }

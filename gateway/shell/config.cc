@@ -23,9 +23,9 @@ Result<ConfigAction> LoadGatewayConfig(int argc, const char* const* argv, Gatewa
        .environment = "WARPSMITH_KEYS"});
   table.Add(
       "tokens", &server.tokens,
-      {.purpose =
-           "file with a line `reader|submitter|operator NAME SECRET [tenant=NAME]` for "
-           "each token; without it local users are operators, or submitters if there are keys",
+      {.purpose = "file with a line `reader|submitter|operator NAME SECRET [tenant=NAME]` for "
+                  "each token; without it only this user and root are served, as operators, or as "
+                  "submitters if there are keys",
        .environment = "WARPSMITH_TOKENS"});
   table.Add("certificate", &server.certificate,
             {.purpose = "PEM file with the server's certificate chain, for HTTPS"});

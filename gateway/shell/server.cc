@@ -14,6 +14,7 @@
 #include "common/base/parse.h"
 #include "common/client/client.h"
 #include "common/metrics/sheet.h"
+#include "common/net/peer_user.h"
 #include "common/net/zmq_transport.h"
 #include "common/runtime/log.h"
 #include "gateway/shell/http_connection.h"
@@ -161,6 +162,7 @@ class Server::Parts {
   // One connection, request after request.
   asio::awaitable<void> Serve(tcp::socket socket, [[maybe_unused]] std::shared_ptr<void> counted) {
     const auto tls = tls_ ? tls_->Now(std::chrono::steady_clock::now()) : nullptr;
+    const bool is_other_user = settings_.tokens.empty() && !PeerIsOwner(socket.native_handle());
     HttpConnection stream(std::move(socket), tls.get());
     error_code error = co_await stream.Handshake();
     for (bool more = !error; more;) {
@@ -169,8 +171,8 @@ class Server::Parts {
       parser.body_limit(settings_.most_body_bytes);
       error = co_await stream.ReadHeader(parser);
       // Nobody's body is read, or kept, before his token is known.
-      if (!error && !parser.is_done()) {
-        if (auto stranger = WhyNoBody(parser.get())) {
+      if (!error && (is_other_user || !parser.is_done())) {
+        if (auto stranger = is_other_user ? OnlyForOwner() : WhyNoBody(parser.get())) {
           co_await Write(stream, std::move(*stranger), false);
           co_await stream.Drain();
           break;
@@ -256,6 +258,11 @@ class Server::Parts {
     if (auto* refused = std::get_if<HttpReply>(&recognized)) return std::move(*refused);
     if (std::get<Visitor>(recognized).access > AccessLevel::kOpen) return std::nullopt;
     return NeedsToken();
+  }
+
+  static HttpReply OnlyForOwner() {
+    return Problem(403, "This gateway serves only the user who started it",
+                   "to share it, start it with --tokens FILE and give each user a token");
   }
 
   static HttpReply NeedsToken() {

@@ -43,18 +43,35 @@ constexpr const char* kCurrent = "runs/current";
 constexpr const char* kFoundByAddress = "WARPSMITH_COORDINATOR or --coordinator";
 constexpr const char* kMetrics = "WARPSMITH_METRICS";
 
+// Creates the folder if necessary, and closes it to other users.
+Status MakeOwnerOnlyDirectory(const fs::path& folder) {
+  RETURN_IF_ERROR(MakeDirectories(folder));
+  constexpr fs::perms kOtherUsers = fs::perms::group_all | fs::perms::others_all;
+  std::error_code error;
+  if ((fs::status(folder, error).permissions() & kOtherUsers) != fs::perms::none)
+    fs::permissions(folder, kOtherUsers, fs::perm_options::remove, error);
+  if (!error) return {};
+  return Fail(ErrorCode::kInvalidInput,
+              fmt::format("cannot close {} to other users: {}; choose a --directory that you own",
+                          folder.string(), error.message()));
+}
+
 class House {
  public:
   House(const UpOptions& options, fs::path directory)
       : options_(options), directory_(std::move(directory)) {}
 
   Result<int> Run() {
-    RETURN_IF_ERROR(MakeDirectories(directory_ / "logs"));
+    std::error_code ignored;
+    // An existing folder keeps its mode, because it may have other uses.
+    if (!fs::exists(directory_, ignored)) RETURN_IF_ERROR(MakeOwnerOnlyDirectory(directory_));
+    RETURN_IF_ERROR(MakeOwnerOnlyDirectory(directory_ / "logs"));
     ASSIGN_OR_RETURN(const UniqueFd lock, LockDirectory(directory_, "`warpsmith up`"));
     RETURN_IF_ERROR(FindPrograms());
     RETURN_IF_ERROR(PlaceRedisSocket());
     RETURN_IF_ERROR(FindModels());
-    std::error_code ignored;
+    for (const std::string& name : StateFolders())
+      RETURN_IF_ERROR(MakeOwnerOnlyDirectory(directory_ / name));
     fs::remove(directory_ / "address", ignored);
     fs::remove(directory_ / "coordinator" / "address", ignored);
     fs::remove(directory_ / "gateway" / "address", ignored);
@@ -99,7 +116,28 @@ class House {
       ASSIGN_OR_RETURN(socket_directory_, TempDirectory::MakeForSockets("warpsmith-redis"));
       redis_socket_ = socket_directory_.path() / "redis.sock";
     }
-    return MakeDirectories(directory_ / "redis");
+    return {};
+  }
+
+  // Returns the folders in which the programs keep kernels, conversations and weights.
+  std::vector<std::string> StateFolders() const {
+    std::vector<std::string> names = {"coordinator", "gateway", "learner", "redis"};
+    for (int i = 0; i < options_.workers; ++i) names.push_back(WorkerName(i));
+    if (options_.workers > 1) names.emplace_back("compiled");
+    for (const auto& [name, model] : models_)
+      for (size_t index = 0; index < model.replicas.size(); ++index)
+        if (StartsPuller(model, index)) names.push_back("puller-" + ReplicaName(model, index));
+    return names;
+  }
+
+  static std::string ReplicaName(const ModelServer& model, size_t index) {
+    std::string name = model.name + (index > 0 ? fmt::format(".{}", index) : "");
+    std::ranges::replace(name, '/', '-');
+    return name;
+  }
+
+  static bool StartsPuller(const ModelServer& model, size_t index) {
+    return !model.replicas[index].puller.socket.empty() && CheckTrainable(model);
   }
 
   // Workers and the learner inherit these variables. No other thread runs yet.
@@ -127,14 +165,13 @@ class House {
   // Starts the embedded server and the puller, unless the list names external ones.
   void StartReplica(const ModelServer& model, size_t index) {
     const Replica& replica = model.replicas[index];
-    std::string name = model.name + (index > 0 ? fmt::format(".{}", index) : "");
-    std::ranges::replace(name, '/', '-');
+    std::string name = ReplicaName(model, index);
     if (model.embedded) {
       SubprocessOptions options = EmbeddedServerCommand(model, replica);
       options.stdout_path = options.stderr_path = directory_ / "logs" / ("model-" + name + ".log");
       model_servers_.push_back(Keep("model-" + name, [options] { return options; }));
     }
-    if (replica.puller.socket.empty() || !CheckTrainable(model)) return;
+    if (!StartsPuller(model, index)) return;
     name = "puller-" + name;
     const std::string relay =
         model.replicas.size() > 1 ? "ipc://" + replica.puller.socket + ".relay" : "";

@@ -61,6 +61,17 @@ def warpsmith(folder, *arguments, expect=0):
     return done.stdout + done.stderr
 
 
+def check_closed_to_other_users(directory):
+    folders = [directory, *(path for path in directory.iterdir() if path.is_dir())]
+    assert not [path for path in folders if path.stat().st_mode & 0o077]
+    url = (directory / "gateway/address").read_text().strip() + "/v1/cluster"
+    curl = ["curl", "-q", "-s", "--noproxy", "*", "-w", "%{http_code}", url]
+    assert subprocess.check_output(curl, text=True).endswith("200")
+    if os.geteuid() == 0:
+        refusal = subprocess.check_output(curl, text=True, user=65534, cwd="/")
+        assert refusal.endswith("403") and "only the user who started it" in refusal, refusal
+
+
 def test(folder):
     run, stack = None, contextlib.ExitStack()
     try:
@@ -69,6 +80,7 @@ def test(folder):
             variables={"WARPSMITH_METRICS": "what is meant for one process"})).process
         assert (folder / "runs/current/up.pid").read_text() == str(house.pid)
         await_("a worker", lambda: "(simulated)" in warpsmith(folder, "status"))
+        check_closed_to_other_users(folder / "runs/house")
         second = warpsmith(folder, "up", "--directory", "runs/house", expect=5)
         assert "another `warpsmith up` runs" in second, second
 
