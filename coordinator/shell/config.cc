@@ -42,11 +42,11 @@ Result<ConfigAction> LoadCoordinatorConfig(int argc, const char* const* argv,
             {.purpose = "interval of backups to the object store; 0: none", .least = 0});
   table.Add("keep_backups", &config->keep_backups,
             {.purpose = "number of scheduled backups to retain", .least = 1});
-  table.Add(
-      "keys", &config->keys,
-      {.purpose =
-           "this program's key file from `warpsmith keys`; without it only local peers are allowed",
-       .environment = "WARPSMITH_KEYS"});
+  table.Add("keys", &config->keys,
+            {.purpose =
+                 "this program's key file from `warpsmith keys`; without it only this user's local "
+                 "programs are admitted",
+             .environment = "WARPSMITH_KEYS"});
   table.Add("metrics", &config->metrics, MetricsNotes());
   table.Add(
       "redis", &config->redis,
@@ -135,8 +135,12 @@ Result<ConfigAction> LoadCoordinatorConfig(int argc, const char* const* argv,
                 "keep_store_percent needs SQLite: set keep_store_mb for a `database`");
   if (config->database.empty() && config->standbys > 0)
     return Fail(ErrorCode::kInvalidInput, "standbys needs a `database`");
-  if (config->object_store.empty() && config->backup_every > Duration{})
-    return Fail(ErrorCode::kInvalidInput, "backup_every_s needs an object_store");
+  if (config->object_store.empty()) {
+    if (config->backup_every > Duration{} &&
+        config->backup_every != CoordinatorConfig().backup_every)
+      return Fail(ErrorCode::kInvalidInput, "backup_every_s needs an object_store");
+    config->backup_every = {};
+  }
   settings.max_failures = static_cast<uint32_t>(max_failures);
   settings.keep_lists = static_cast<size_t>(keep_lists);
   settings.keep_runs = std::chrono::days(keep_runs_days);

@@ -15,7 +15,7 @@ struct CoordinatorConfig {
   Duration takeover = std::chrono::seconds(5);
   int64_t standbys = 0;
   std::string object_store;
-  Duration backup_every{};
+  Duration backup_every = std::chrono::hours(6);  // It is 0 without an object store.
   int64_t keep_backups = 7;
   std::string redis = "tcp:127.0.0.1:6379";
   std::string redis_password;

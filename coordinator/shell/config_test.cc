@@ -22,6 +22,19 @@ TEST(CoordinatorConfig, TimesThatWouldTakeEveryPeerForDeadAreRefused) {
   EXPECT_THAT(WhyNot({"--dead-ms", "5000"}), HasSubstr("at least torpid_ms"));
 }
 
+TEST(CoordinatorConfig, AnObjectStoreGetsBackupsUnlessTheyAreTurnedOff) {
+  const auto interval = [](std::vector<const char*> argv) {
+    argv.insert(argv.begin(), "warpsmith-coordinator");
+    CoordinatorConfig config;
+    EXPECT_TRUE(LoadCoordinatorConfig(static_cast<int>(argv.size()), argv.data(), &config));
+    return config.backup_every;
+  };
+  EXPECT_EQ(interval({"--object-store", "s3://b/p"}), std::chrono::hours(6));
+  EXPECT_EQ(interval({"--object-store", "s3://b/p", "--backup-every-s", "0"}), Duration{});
+  EXPECT_EQ(interval({}), Duration{});
+  EXPECT_THAT(WhyNot({"--backup-every-s", "60"}), HasSubstr("needs an object_store"));
+}
+
 TEST(CoordinatorConfig, TheLearnersRedisIsItsOwn) {
   CoordinatorConfig config;
   const char* argv[] = {"warpsmith-coordinator", "--redis", "unix:/r", "--max-failures", "7"};

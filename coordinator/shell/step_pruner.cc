@@ -131,6 +131,8 @@ Result<int64_t> StepPruner::PruneSlice(Database& db, int64_t after, int64_t limi
       continue;
     }
     RETURN_IF_ERROR(DeleteRecords(db, job, job));
+    if (reported_runs_.insert(run).second)
+      LogWarn("steps_deleted", {{"run", run}, {"limit_bytes", limit_bytes}});
     ASSIGN_OR_RETURN(const int64_t used_bytes, db.UsedBytes());
     if (used_bytes <= limit_bytes) return record;
   }
@@ -170,6 +172,7 @@ Result<bool> StepPruner::Prune(Database& database, int64_t limit_bytes) {
     exhausted_ = has_spared_ = false;
     spares_tenants_ = true;
     settings_.clear();
+    reported_runs_.clear();
   }
   for (int slice = 0; slice < kSlicesPerCall && !exhausted_ && used_bytes_ > limit_bytes; ++slice) {
     ASSIGN_OR_RETURN(const int64_t last, PruneSlice(database, last_record_, limit_bytes));

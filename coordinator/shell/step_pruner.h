@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <map>
+#include <set>
 
 #include "coordinator/shell/database.h"
 #include "coordinator/shell/sqlite_outgoing.h"
@@ -61,9 +62,10 @@ class StepPruner {
   // A sweep visits the records in the order of writing. A new sweep starts after the store has
   // received a tenth of its limit, because episodes that were skipped may be expendable by then.
   int64_t last_record_ = 0;
-  int64_t received_bytes_ = 0;  // since the sweep started
-  int64_t used_bytes_ = 0;      // at the end of the previous call
-  bool exhausted_ = false;      // whether the sweep has reached the newest record
+  int64_t received_bytes_ = 0;        // since the sweep started
+  int64_t used_bytes_ = 0;            // at the end of the previous call
+  bool exhausted_ = false;            // whether the sweep has reached the newest record
+  std::set<uint64_t> reported_runs_;  // This sweep has logged that it deletes their steps.
   TenantUsage usage_;
   bool spares_tenants_ = true;  // whether this sweep does
   bool has_spared_ = false;
