@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/lowering/problem_import.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/runtime/python_command.h"
@@ -40,14 +41,15 @@ Result<Json> LowerInPython(const Json& requests) {
   SubprocessOptions options;
   options.argv = {"/usr/bin/env", Python(), ShareDirectory() / "python", "references", "--out",
                   answers,        tasks};
+  AddSandboxFlag(options.argv);
   ASSIGN_OR_RETURN(auto child, Subprocess::Start(options));
   std::optional<ExitReport> exit;
   while (!exit) exit = child.Wait(std::chrono::hours(1));
   constexpr int kCommandNotFound = 127;
   if (exit->status == kCommandNotFound || exit->status == ExitStatus(ErrorCode::kMissing))
     return Fail(ErrorCode::kMissing,
-                "its Python references need a Python with PyTorch: run tools/setup, or name one "
-                "with WARPSMITH_PYTHON");
+                "its Python references need a Python with PyTorch (run tools/setup, or name one "
+                "with WARPSMITH_PYTHON), and a sandbox or WARPSMITH_TRUST_TASKS=1");
   const auto text = ReadFile(answers);
   Json parsed = ParseJson(text.value_or(""));
   if (!parsed.is_array() || parsed.size() != requests.size())

@@ -9,7 +9,9 @@
 #include <array>
 #include <cerrno>
 #include <chrono>
+#include <cstdlib>
 #include <filesystem>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -28,6 +30,10 @@ constexpr size_t kMaxImportedBytes = size_t{4} << 20;
 constexpr size_t kMaxRefusalBytes = 2000;
 constexpr uint64_t kImportCacheBytes = uint64_t{256} << 20;
 constexpr int kAnswerDescriptor = 3;
+
+std::string SandboxFlag() {
+  return "--sandbox=" + (ProgramDirectory() / "warpsmith-sandbox.so").string();
+}
 
 // Reads until the child closes the pipe.
 Result<std::string> ReadImported(int pipe, TimePoint deadline, const std::stop_token& stop) {
@@ -51,7 +57,7 @@ Result<std::string> ReadImported(int pipe, TimePoint deadline, const std::stop_t
   return Fail(ErrorCode::kUnavailable, "the import was interrupted");
 }
 
-Result<std::string> RunImporter(const std::string& source, bool exact_sizes, bool sandboxed,
+Result<std::string> RunImporter(const std::string& source, bool exact_sizes, bool for_service,
                                 const std::stop_token& stop) {
   if (source.size() > kMaxProblemBytes)
     return Fail(ErrorCode::kInvalidInput, "the problem is larger than 256 KiB");
@@ -67,25 +73,27 @@ Result<std::string> RunImporter(const std::string& source, bool exact_sizes, boo
   SubprocessOptions options;
   options.argv = {"/usr/bin/env"};
   // A service's environment holds keys, and the sandbox needs a process with one thread.
-  if (sandboxed)
-    options.argv.insert(options.argv.end(),
-                        {"-i", "PATH=/usr/local/bin:/usr/bin:/bin", "OMP_NUM_THREADS=1",
-                         "OPENBLAS_NUM_THREADS=1", "TMPDIR=" + scratch.path().string()});
+  if (for_service)
+    options.argv.insert(options.argv.end(), {"-i", "PATH=/usr/local/bin:/usr/bin:/bin",
+                                             "TMPDIR=" + scratch.path().string()});
+  options.argv.insert(options.argv.end(), {"OMP_NUM_THREADS=1", "OPENBLAS_NUM_THREADS=1"});
   options.argv.insert(options.argv.end(),
                       {"PYTHONPATH=" + (ShareDirectory() / "python").string(), Python(), "-B", "-m",
                        "warpsmith.importer.single_problem", file.string()});
   if (exact_sizes) options.argv.emplace_back("--exact-sizes");
-  if (sandboxed)
-    options.argv.push_back("--sandbox=" + (ProgramDirectory() / "warpsmith-sandbox.so").string());
+  if (for_service)
+    options.argv.insert(options.argv.end(), {SandboxFlag(), "--shared"});
+  else
+    AddSandboxFlag(options.argv);
   options.directory = scratch.path();
   options.fds[kAnswerDescriptor] = writer.get();
   options.stdout_path = "/dev/null";
-  if (sandboxed) options.stderr_path = "/dev/null";
+  if (for_service) options.stderr_path = "/dev/null";
   ASSIGN_OR_RETURN(auto child, Subprocess::Start(options));
   writer = UniqueFd();
 
   const TimePoint deadline =
-      sandboxed ? std::chrono::steady_clock::now() + kUntrustedImportLimit : TimePoint::max();
+      for_service ? std::chrono::steady_clock::now() + kUntrustedImportLimit : TimePoint::max();
   ASSIGN_OR_RETURN(std::string answer, ReadImported(reader.get(), deadline, stop));
   const auto exit = child.Wait(std::chrono::seconds(5));
   if (exit && exit->signal == 0 && exit->status == 0 && !answer.empty()) return answer;
@@ -117,6 +125,11 @@ std::string ImportKey(const std::string& source, bool exact_sizes) {
 }
 
 }  // namespace
+
+void AddSandboxFlag(std::vector<std::string>& argv) {
+  const char* trust = std::getenv("WARPSMITH_TRUST_TASKS");
+  if (trust == nullptr || std::string_view(trust) != "1") argv.push_back(SandboxFlag());
+}
 
 Result<std::string> ImportOwnProblem(const std::string& source, bool exact_sizes) {
   if (CacheDirectory().empty()) return RunImporter(source, exact_sizes, false, {});

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <stop_token>
 #include <string>
+#include <vector>
 
 #include "common/base/result.h"
 
@@ -11,12 +12,16 @@ namespace warpsmith {
 
 constexpr size_t kMaxProblemBytes = size_t{256} << 10;
 
+// Adds the importer's flag for its sandbox, unless WARPSMITH_TRUST_TASKS is 1.
+void AddSandboxFlag(std::vector<std::string>& argv);
+
 // Both functions return the text of a suite named "kernelbench" with one task, whose id contains
 // the start of the source's digest. With `exact_sizes`, the host case has the problem's own sizes.
 // kInvalidInput: the problem cannot become a task. kMissing: there is no Python with PyTorch.
 
-// The child has the user's rights, so only commands that the user starts may call this function.
-// Results are cached in the user's cache directory.
+// The child runs the problem in the recorder's sandbox, unless WARPSMITH_TRUST_TASKS is 1. It has
+// no limits, so only commands that the user starts may call this function. Results are cached in
+// the user's cache directory.
 [[nodiscard]] Result<std::string> ImportOwnProblem(const std::string& source, bool exact_sizes);
 
 // The child has an empty environment and runs the problem in the recorder's sandbox, within limits

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "common/lowering/problem_import.h"
 #include "common/model/tolerance.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
@@ -53,6 +54,7 @@ Result<int> RunImport(const ImportOptions& options) {
   if (options.evaluation_mode) script.argv.emplace_back("--eval");
   if (options.exact_sizes) script.argv.emplace_back("--exact-sizes");
   if (options.tolerance) script.argv.push_back(fmt::format("--tolerance={}", *options.tolerance));
+  AddSandboxFlag(script.argv);
   script.argv.push_back("--");
   script.argv.insert(script.argv.end(), options.inputs.begin(), options.inputs.end());
   ASSIGN_OR_RETURN(auto child, Subprocess::Start(script));
@@ -70,8 +72,8 @@ void AddImport(CLI::App* app, Invocation* action) {
       "'torch.randn(rows, 1024)'\n  "
       "warpsmith import kernelbench KernelBench/level1 --out level1.yaml\n  warpsmith import "
       "kernelbench 19_ReLU.py --kernel relu.cu --to relu_solution.py\n  warpsmith import suite "
-      "mine.yaml --out lowered.yaml   (lowers Python references)\n\nImporting executes the "
-      "problems' Python code: import only files that you trust.\nSee docs/tasks.md#importing.",
+      "mine.yaml --out lowered.yaml   (lowers Python references)\n\nProblems run in a sandbox, "
+      "but `import torch` executes the file with your rights.\nSee docs/tasks.md#importing.",
       "0 every problem was converted; 2 some were not, with the reasons printed;\n3 PyTorch is "
       "missing; 5 out of disk or memory; 70 internal error.",
       RunImport);

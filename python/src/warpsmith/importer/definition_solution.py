@@ -13,7 +13,7 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from warpsmith.importer import solution
+from warpsmith.importer import sandbox, solution
 from warpsmith.importer import task as tasks
 from warpsmith.importer.definition_files import DefinitionFiles
 from warpsmith.importer.definition_problem import axis_sources, problem_source
@@ -167,9 +167,19 @@ def _module_sources(files: DefinitionFiles, kernel: str) -> dict[str, str]:
     return {"main.py": after_problem(problem_source(files), kernel) + run}
 
 
-def write(definition: pathlib.Path, kernel: str, for_sol_execbench: bool) -> str:
-    """Returns the solution's JSON. Raises Unusable if the candidate has none."""
+def write(
+    definition: pathlib.Path, kernel: str, for_sol_execbench: bool, library: str | None = None
+) -> str:
+    """Returns the solution's JSON. Raises Unusable if the candidate has none.
+
+    The definition's code runs in the sandbox `library`, if one is given.
+    """
     problem = Definition(definition)
+    name = problem.files.record.get("name") or definition.stem
+    return str(sandbox.call(library, lambda: _solution(problem, name, kernel, for_sol_execbench)))
+
+
+def _solution(problem: Definition, name: str, kernel: str, for_sol_execbench: bool) -> str:
     is_module = re.search(r"^class ModelNew\b", kernel, re.MULTILINE)
     if is_module and for_sol_execbench and "cpp_extension" in kernel:
         text = "SOL-ExecBench forbids `load_inline` and `load`; export a launch plan or Triton"
@@ -193,7 +203,6 @@ def write(definition: pathlib.Path, kernel: str, for_sol_execbench: bool) -> str
         spec["language"] = language
     if for_sol_execbench and language == "cuda":
         spec["compile_options"] = {"cuda_cflags": solution.NVCC_FLAGS}
-    name = problem.files.record.get("name") or definition.stem
     files = [{"path": path, "content": text} for path, text in sources.items()]
     record = {"name": f"{name}_warpsmith", "definition": name, "author": "warpsmith"}
     return json.dumps(record | {"spec": spec, "sources": files}, indent=1) + "\n"

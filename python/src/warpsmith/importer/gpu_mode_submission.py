@@ -13,7 +13,7 @@ import symtable
 from collections.abc import Mapping
 from typing import Any
 
-from warpsmith.importer import default_stream, definition_solution, gpu_mode, solution
+from warpsmith.importer import default_stream, definition_solution, gpu_mode, sandbox, solution
 from warpsmith.importer.problem import Problem, Unusable
 from warpsmith.plans import solve
 
@@ -133,10 +133,13 @@ def _source(problem: str, kernel: str, captures: bool) -> tuple[str, list[str]]:
     return definition_solution.after_problem(_definitions_for(code, problem), code), notes
 
 
-def write(folder: pathlib.Path, kernel: str) -> tuple[str, list[str]]:
-    """Returns the submission and the notes for its user. Raises Unusable if there is none."""
+def write(folder: pathlib.Path, kernel: str, library: str | None = None) -> tuple[str, list[str]]:
+    """Returns the submission and the notes for its user. Raises Unusable if there is none.
+
+    The problem's code runs in the sandbox `library`, if one is given.
+    """
     problem, captures = gpu_mode.problem_source(folder), gpu_mode.captures_graph(folder)
-    source, notes = _source(problem, kernel, captures)
+    source, notes = sandbox.call(library, lambda: _source(problem, kernel, captures))
     submission = default_stream.without_stream(source, harness_captures=captures)
     if submission != source:
         notes.append(

@@ -9,8 +9,10 @@ Exit status: 0 success; 2 a problem is invalid or cannot be converted, and the s
 """
 import argparse
 import errno
+import functools
 import importlib.util
 import json
+import os
 import pathlib
 import re
 import subprocess
@@ -19,6 +21,7 @@ import tempfile
 import time
 import warnings
 
+from warpsmith.importer import sandbox
 from warpsmith.importer.paths import located
 
 BAD_INPUT, MISSING, USED_UP = 2, 3, 5  # as `warpsmith --help` has them
@@ -93,21 +96,28 @@ def with_settings(task: dict, given) -> dict:
 def one(file, name, member, given):
     """The text of a problem's entry, or why it has none: (kind, text)."""
     from warpsmith.importer import check, definitions, kernelbench, modules, source_file, suite_text, task, tracing
-    try:
-        tags = [given.format]
-        if given.format == "kernelbench":
-            source = source_file.read_source(file)
-            made = kernelbench.task_of(source, file.name, evaluation=given.eval, exact_sizes=given.exact_sizes)
-            tags.append(re.sub(r"[^A-Za-z0-9_-]+", "_", located(file).parent.name))
-            return None, suite_text.entry(with_settings(made, given) | {"id": name, "tags": tags})
-        if given.format == "torch":
-            problem = modules.from_file(file, member, given.size, given.init, given.input, given.eval)
-        else:
-            problem = definitions.Definition(file)
+
+    def kernelbench_entry(source, folder):
+        made = kernelbench.task_of(source, file.name, evaluation=given.eval, exact_sizes=given.exact_sizes)
+        tags = [given.format, re.sub(r"[^A-Za-z0-9_-]+", "_", folder)]
+        return suite_text.entry(with_settings(made, given) | {"id": name, "tags": tags})
+
+    def entry(problem):
         made = task.make(problem)
         check.check(problem, made)
-        made.update(id=name, tags=tags, description=getattr(problem, "description", ""))
-        return None, suite_text.entry(with_settings(made, given))
+        made.update(id=name, tags=[given.format], description=getattr(problem, "description", ""))
+        return suite_text.entry(with_settings(made, given))
+
+    try:
+        if given.format == "torch":  # The user's own module may import its neighbors and load weights.
+            return None, entry(modules.from_file(file, member, given.size, given.init, given.input, given.eval))
+        if given.format == "kernelbench":
+            convert = functools.partial(kernelbench_entry, source_file.read_source(file), located(file).parent.name)
+        else:
+            convert = functools.partial(entry, definitions.Definition(file))
+        return None, sandbox.call(given.sandbox, convert)
+    except sandbox.UnavailableError:
+        raise
     except (Exception, SystemExit) as error:  # whatever a problem's own Python may do
         why = tracing.refusal(error)
         may_be_dropout = why.kind == "random" and given.format == "torch" and not given.eval
@@ -126,11 +136,10 @@ def results(named, given):
             print(f"\r{line}\x1b[K" if terminal else line, end="" if terminal else "\n", file=sys.stderr, flush=True)
             shown = time.monotonic()
 
-    ended = "process ended", "it crashed, ran out of memory or took more than 30 minutes"
     for result in in_processes(one, [(*problem, given) for problem in named], begin, show):
         if terminal:
             print("\r\x1b[K", end="", file=sys.stderr, flush=True)
-        yield named[done][0], *(result or ended)
+        yield named[done][0], *(result or sandbox.CRASH)
         done += 1
 
 
@@ -204,9 +213,9 @@ def write_lowered(given):
     try:
         text = pathlib.Path(given.problems[0]).read_text(encoding="utf-8")
         if given.format == "references":
-            write(given.out, json.dumps([python_references.lowered(task) for task in json.loads(text)]))
+            write(given.out, json.dumps([python_references.lowered(task, given.sandbox) for task in json.loads(text)]))
             return 0
-        write(given.out, python_references.lowered_suite(text))
+        write(given.out, python_references.lowered_suite(text, given.sandbox))
     except ImportError as why:
         end(why, MISSING)
     except (OSError, ValueError) as why:
@@ -226,12 +235,12 @@ def work(given):
         try:
             problem, kernel = pathlib.Path(given.problems[0]), read_source(given.kernel)
             if given.format == "gpu-mode":
-                text, notes = gpu_mode_submission.write(problem, kernel)
+                text, notes = gpu_mode_submission.write(problem, kernel, given.sandbox)
                 sys.stderr.writelines(f"{given.to}: {note}\n" for note in notes)
             elif given.format == "kernelbench":
-                text = solution.write(read_source(problem), kernel)
+                text = sandbox.call(given.sandbox, functools.partial(solution.write, read_source(problem), kernel))
             else:
-                text = definition_solution.write(problem, kernel, given.format == "sol-execbench")
+                text = definition_solution.write(problem, kernel, given.format == "sol-execbench", given.sandbox)
         except (OSError, Unusable) as why:
             print(why, file=sys.stderr)
             return BAD_INPUT
@@ -254,6 +263,7 @@ def main():
     parser.add_argument("--tolerance", type=float)
     parser.add_argument("--ops")
     parser.add_argument("--lint", metavar="ORACLE")
+    parser.add_argument("--sandbox", metavar="LIBRARY")
     parser.add_argument("problems", nargs="+", metavar="PROBLEM")
     parser.add_argument("--out", type=pathlib.Path)
     parser.add_argument("--kernel", type=pathlib.Path)
@@ -281,4 +291,8 @@ def main():
         end(f"{given.out} would be overwritten; name another file with --out")
     if not importlib.util.find_spec("torch"):
         end(f"{sys.executable} has no PyTorch: run tools/setup, or set WARPSMITH_PYTHON", MISSING)
-    return work(given)
+    os.environ["OPENBLAS_NUM_THREADS"] = "1"  # NumPy cannot start threads in the sandbox.
+    try:
+        return work(given)
+    except sandbox.UnavailableError as why:
+        end(why, MISSING)

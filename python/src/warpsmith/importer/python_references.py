@@ -20,6 +20,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from warpsmith import installation
+from warpsmith.importer import sandbox
+from warpsmith.importer.problem import Unusable
 
 _FIELDS = ("reference", "reference64")
 _STRING_OR_COMMENT = re.compile(
@@ -78,8 +80,11 @@ def _cache_file(task: Mapping[str, Any]) -> pathlib.Path | None:
     return installation.cache() / "references" / f"{digest}.json"
 
 
-def lowered(task: Mapping[str, Any]) -> dict[str, str]:
-    """Returns what `references.lower` returns. Raises ImportError without PyTorch."""
+def lowered(task: Mapping[str, Any], library: str | None = None) -> dict[str, str]:
+    """Returns what `references.lower` returns, from the sandbox `library` if one is given.
+
+    Raises ImportError without PyTorch, or if this machine has no sandbox.
+    """
     if not importlib.util.find_spec("torch"):
         raise ImportError("lowering a Python reference needs PyTorch: install warpsmith[torch]")
     file = _cache_file(task)
@@ -89,8 +94,11 @@ def lowered(task: Mapping[str, Any]) -> dict[str, str]:
             return {field: cached[field] for field in _FIELDS}
     from warpsmith.importer import references
 
-    with contextlib.redirect_stdout(sys.stderr):
-        result = references.lower(task)
+    try:
+        with contextlib.redirect_stdout(sys.stderr):
+            result: dict[str, str] = sandbox.call(library, lambda: references.lower(task))
+    except Unusable as why:
+        return {"error": str(why)}
     if file and "error" not in result:
         with contextlib.suppress(OSError):
             file.parent.mkdir(parents=True, exist_ok=True)
@@ -142,7 +150,7 @@ def _plain(node: Any) -> Any:
     return [_plain(item) for item in node.value] if node.id == "sequence" else node.value
 
 
-def _lower_in_place(node: Any) -> bool:
+def _lower_in_place(node: Any, library: str | None) -> bool:
     """Replaces the Python references in a task's YAML node. Returns whether it had any."""
     import yaml
 
@@ -157,7 +165,7 @@ def _lower_in_place(node: Any) -> bool:
     except (AttributeError, KeyError, TypeError, ValueError) as error:
         text = f"task {task.get('id')} is malformed ({error!r}); run `warpsmith lint` on the suite"
         raise ValueError(text) from None
-    result = lowered(request)
+    result = lowered(request, library)
     if "error" in result:
         raise ValueError(f"task {task.get('id')}: {result['error']}")
     if "reference" in fields:
@@ -172,7 +180,7 @@ def _lower_in_place(node: Any) -> bool:
 
 
 @functools.lru_cache(maxsize=16)
-def lowered_suite(text: str) -> str:
+def lowered_suite(text: str, library: str | None = None) -> str:
     """Returns a suite whose references are all TorchScript. This executes the Python ones.
 
     A suite without any is returned unchanged, and so is one that is not valid YAML, which the
@@ -196,6 +204,6 @@ def lowered_suite(text: str) -> str:
     # A task must not inherit another task's lowering through a merge key.
     for task in tasks:
         task.value = _entries(task)
-    if not sum(map(_lower_in_place, tasks)):
+    if not sum(_lower_in_place(task, library) for task in tasks):
         return text
     return str(yaml.serialize(root, Dumper=yaml.BaseDumper, allow_unicode=True, width=1 << 30))

@@ -8,9 +8,7 @@ from __future__ import annotations
 
 import argparse
 import contextlib
-import ctypes
 import hashlib
-import importlib
 import importlib.util
 import os
 import pathlib
@@ -18,6 +16,7 @@ import sys
 
 from warpsmith._collector import collect_rarely
 from warpsmith.importer import main as command
+from warpsmith.importer import sandbox
 from warpsmith.importer.problem import Unusable
 from warpsmith.importer.source_file import decode_source
 
@@ -27,21 +26,6 @@ _CPU_SECONDS = 300
 _DIGEST_CHARACTERS = 12
 # A problem that is refused for one of these reasons may still become a task with constant shapes.
 _SIZE_REFUSALS = ("no size", "sizes")
-
-
-def _enter_sandbox(library: str) -> str | None:
-    """Returns why the process could not be confined, or None once it is."""
-    importlib.import_module("torch._dynamo")  # Its import creates a directory.
-    try:
-        enter = ctypes.CDLL(library).warpsmith_enter_recorder_sandbox
-    except OSError as why:
-        return str(why)
-    number, text = ctypes.c_uint64, ctypes.c_char_p
-    enter.argtypes = [text, number, number, text, ctypes.c_size_t]
-    readable = "\n".join(path for path in sys.path if os.path.exists(path))
-    report = ctypes.create_string_buffer(1024)
-    failed = enter(os.fsencode(readable), _MEMORY_BYTES, _CPU_SECONDS, report, len(report))
-    return report.value.decode(errors="replace") if failed else None
 
 
 def _suite_of(source: str, exact_sizes: bool) -> str:
@@ -69,9 +53,12 @@ def _answer(given: argparse.Namespace) -> tuple[int, str]:
     command.begin()
     from warpsmith.importer import tracing
 
-    if given.sandbox and (why := _enter_sandbox(given.sandbox)) is not None:
+    try:
+        if given.sandbox:
+            sandbox.enter(given.sandbox, *((_MEMORY_BYTES, _CPU_SECONDS) if given.shared else ()))
+    except sandbox.UnavailableError as why:
         advice = "run `warpsmith import kernelbench` yourself and send its suite"
-        return command.MISSING, f"this machine has no sandbox for the import ({why}); {advice}"
+        return command.MISSING, f"{why}; {advice if given.shared else sandbox.TRUST_ADVICE}"
     try:
         return 0, _suite_of(decode_source(data), given.exact_sizes)
     except (Exception, SystemExit) as error:  # The problem's own code may raise anything.
@@ -84,6 +71,7 @@ def main() -> None:
     parser.add_argument("problem", type=pathlib.Path)
     parser.add_argument("--exact-sizes", action="store_true")
     parser.add_argument("--sandbox", metavar="LIBRARY", help="path of warpsmith-sandbox.so")
+    parser.add_argument("--shared", action="store_true", help="limit memory and CPU time")
     collect_rarely()
     status, text = _answer(parser.parse_args())
     with contextlib.suppress(OSError), open(_ANSWER_DESCRIPTOR, "wb") as answer:
