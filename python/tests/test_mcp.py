@@ -94,6 +94,9 @@ def test_over_http(house):
     try:
         await_("the server", listens)
         assert TASK in ask(house, ("tasks", {}), address=f"http://127.0.0.1:{port}/mcp")[0][0]
+        if os.geteuid() == 0:
+            curl = ["curl", "-q", "-s", "-m", "60", "--noproxy", "*", f"http://127.0.0.1:{port}/mcp"]
+            assert b"only the user who started it" in subprocess.check_output(curl, user=65534, cwd="/")
     finally:
         server.terminate()
         server.wait(60)

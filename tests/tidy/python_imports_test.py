@@ -43,7 +43,7 @@ ARROWS: dict[str, Arrows] = {
         "client": ["_token", "errors", "judging", "models", "prompts", "sent_suites"],
         # The trainer adapters and the MCP server build on the client.
         "areal": ["client"],
-        "openenv": ["client", "models", "prompts"],
+        "openenv": ["client", "models", "owner_only", "prompts"],
         "trl": ["client", "completions"],
         "verifiers": ["client", "models"],
         "verl": ["client", "models"],
@@ -60,7 +60,7 @@ ARROWS: dict[str, Arrows] = {
         "slime": ["client", "episodes", "rollouts"],
         "verl_agent": ["client", "episodes", "rollouts"],
         "mcp_evaluation": ["client", "errors", "models", "sent_suites"],
-        "mcp": ["client", "errors", "installation", "judging", "mcp_evaluation"],
+        "mcp": ["client", "errors", "installation", "judging", "mcp_evaluation", "owner_only"],
         # These modules read run data through the client.
         "run_data": ["client", "errors", "prompts"],
         "demonstrations": ["client", "errors", "run_data"],
@@ -84,7 +84,7 @@ ARROWS: dict[str, Arrows] = {
         "serve": [
             *("architecture", "attention_kernels", "device_lock", "errors", "expert_lora"),
             *("chat_format", "fused_norm", "imports", "messages", "models"),
-            *("peft_folder", "token_rows"),
+            *("api_key", "peft_folder", "token_rows"),
         ],
         "train": [
             *("architecture", "attention_kernels", "device_lock", "errors", "expert_lora"),

@@ -12,6 +12,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any
 
+import uvicorn
 from mcp.server import MCPServer
 from mcp.server.mcpserver.exceptions import ResourceError
 
@@ -20,6 +21,7 @@ from warpsmith.errors import WarpsmithError
 from warpsmith.installation import TEXTS
 from warpsmith.judging import text_of
 from warpsmith.mcp_evaluation import PendingEvaluations
+from warpsmith.owner_only import owner_only
 
 server = MCPServer("warpsmith", log_level="WARNING", instructions="""\
 Warpsmith evaluates GPU kernels: it compiles a candidate, checks it against a reference, and times it against PyTorch.
@@ -195,7 +197,8 @@ def main() -> None:
     if given.http is None:
         server.run()
     else:
-        server.run("streamable-http", port=given.http)
+        app = owner_only(server.streamable_http_app())
+        uvicorn.run(app, host="127.0.0.1", port=given.http, log_level="warning")
 
 
 if __name__ == "__main__":

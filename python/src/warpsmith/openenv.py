@@ -21,6 +21,7 @@ from openenv.core.env_server.types import Action, Observation, State
 
 from warpsmith.client import Client
 from warpsmith.models import reward_options
+from warpsmith.owner_only import owner_only
 from warpsmith.prompts import Message, prompt_of
 
 SESSIONS = 1024
@@ -84,8 +85,10 @@ class KernelEnvironment(Environment[KernelAction, KernelObservation, State]):
 
 
 def server() -> FastAPI:
-    return create_app(KernelEnvironment, KernelAction, KernelObservation, env_name="warpsmith",
-                      max_concurrent_envs=SESSIONS)
+    app = create_app(KernelEnvironment, KernelAction, KernelObservation, env_name="warpsmith",
+                     max_concurrent_envs=SESSIONS)
+    app.add_middleware(owner_only)
+    return app
 
 
 class KernelEnv(EnvClient[KernelAction, KernelObservation, State]):
