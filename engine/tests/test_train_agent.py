@@ -1,5 +1,6 @@
 """The agent that replaces ssh. No test here gets far enough to import PyTorch in a child."""
 
+import os
 import socket
 import subprocess
 import sys
@@ -34,7 +35,8 @@ def connect(token: Path, port: int, command: str) -> str:
     """Returns the client's output. Its standard input stays open, as under the launcher."""
     words = [*AGENT, f"--token-file={token}", f"--port={port}", "connect", "127.0.0.1", command]
     with subprocess.Popen(words, stdin=subprocess.PIPE, stderr=subprocess.PIPE) as client:
-        assert client.stderr
+        assert client.stdin and client.stderr
+        os.write(client.stdin.fileno(), b"ab" * 32 + b"\n")
         output = client.stderr.read().decode()
         assert client.wait() != 0
     return output

@@ -78,6 +78,8 @@ def test_two_hosts_train_without_a_shared_folder_and_fail_together(
         (remote_rank,) = (each for each in processes if each.environ().get("RANK") == "1")
         ranks = [each.environ() for each in processes if "RANK" in each.environ()]
         assert {each["NCCL_SOCKET_IFNAME"] for each in ranks} == {"^docker"}
+        (secret,) = {each["WARPSMITH_ENGINE_SECRET"] for each in ranks}
+        assert not any(secret in " ".join(each.cmdline()) for each in processes)
         remote_rank.kill()
         assert launcher.wait(timeout=300) == 1
         assert "host far" in log.read_text()
@@ -90,7 +92,7 @@ def test_remote_node_ends_when_the_launcher_is_killed(tmp_path: Path) -> None:
         shell = ["sh", "-c", _REMOTE_SHELL, "remote-shell", str(tmp_path)]
         arguments = ["--socket=unused", f"--loss-library={loss_library().absolute()}"]
         arguments += ["--hosts=far", "--address=127.0.0.1"]
-        call = (["far"], shell, listener.getsockname()[1], arguments)
+        call = (["far"], shell, listener.getsockname()[1], arguments, bytes(32))
         script = "from warpsmith_engine.train import hosts\n"
         script += f"hosts.start_remote_nodes{call}[0].join()"
         environment = os.environ | {"PYTHONPATH": str(Path(__file__).parents[1])}

@@ -12,6 +12,7 @@ from types import FrameType
 
 import uvicorn
 
+from warpsmith_engine.api_key import KEY_VARIABLE, RequireApiKey
 from warpsmith_engine.serve.app import Api
 from warpsmith_engine.serve.protocol import ServerOptions
 from warpsmith_engine.serve.worker import Worker
@@ -59,7 +60,9 @@ def _parse_arguments() -> argparse.Namespace:
     add("--name", required=True, help="name of the base model in requests")
     where = parser.add_mutually_exclusive_group(required=True)
     where.add_argument("--socket", type=Path, metavar="PATH", help="Unix socket to listen on")
-    where.add_argument("--listen", type=_address, metavar="HOST:PORT", help="TCP address")
+    where.add_argument(
+        "--listen", type=_address, metavar="HOST:PORT", help=f"TCP address; needs {KEY_VARIABLE}"
+    )
     add("--dtype", choices=["auto", "float32", "bfloat16"], default="auto")
     add("--device", default="auto", help="auto (default), cpu, cuda or cuda:N")
     add("--threads", type=_positive, metavar="N", help="CPU threads (default: half the cores)")
@@ -71,7 +74,10 @@ def _parse_arguments() -> argparse.Namespace:
         metavar="MS",
         help="how long a new batch on a CPU waits for more requests (default: 700)",
     )
-    return parser.parse_args()
+    args = parser.parse_args()
+    if args.listen and not os.environ.get(KEY_VARIABLE, "").strip():
+        parser.error(f"other users can reach a TCP port, so set {KEY_VARIABLE} to a random key")
+    return args
 
 
 def _listen_unix(path: Path) -> socket.socket:
@@ -120,8 +126,9 @@ def main() -> None:
         args.max_batch,
         args.cpu_gather_ms,
     )
+    app = Api(options, Worker(options)).app()
     config = uvicorn.Config(
-        Api(options, Worker(options)).app(),
+        RequireApiKey(app) if args.listen else app,
         log_level="warning",
         access_log=False,
         lifespan="off",

@@ -43,6 +43,7 @@ def _parse(arguments: list[str]) -> argparse.Namespace:
     parser.add_argument("--address", help="this machine's address as the other hosts reach it")
     # The launcher passes its NCCL variables to the other hosts in this option.
     parser.add_argument("--forwarded", action="append", default=[], help=argparse.SUPPRESS)
+    parser.add_argument("--rendezvous-file", help=argparse.SUPPRESS)
     options = parser.parse_args(arguments)
     _parse_hosts(options)
     if not re.fullmatch(r"auto|cpu|cuda(:[0-9]+(,[0-9]+)*)?", options.device):
@@ -113,7 +114,10 @@ def _run_rank(options: argparse.Namespace, distributed: bool, host: str) -> NoRe
         from warpsmith_engine.train.group import Group
         from warpsmith_engine.train.loss import Loss
         from warpsmith_engine.train.server import serve
+        from warpsmith_engine.train.signed_objects import require_signatures
 
+    if launch.is_launched_rank():
+        require_signatures(bytes.fromhex(os.environ[hosts.SECRET_VARIABLE]))
     torch.set_num_threads(options.threads)
     try:
         loss = Loss(options.loss_library)
@@ -123,7 +127,7 @@ def _run_rank(options: argparse.Namespace, distributed: bool, host: str) -> NoRe
     device = _device(options, rank)
     probes = options.hosts and rank == 0
     own = _probe_transport(device, host or options.address) if probes else None
-    group = Group(device, distributed, host)
+    group = Group(device, distributed, host, options.rendezvous_file)
     engine = Engine(group, loss, [each for each in group.gather(own) if each])
 
     def execute(route: str, body: bytes, read: Read | None = None) -> tuple[int, dict[str, Any]]:
@@ -145,6 +149,8 @@ def main(arguments: list[str]) -> int:
         if launched:
             _run_rank(options, True, options.hosts[node.index - 1] if node else "")
         if node:
+            if hosts.SECRET_VARIABLE not in os.environ:  # An agent sets it.
+                os.environ[hosts.SECRET_VARIABLE] = hosts.read_secret().hex()
             hosts.exit_when_stdin_closes()
             return launch.run_node(options, node, arguments, watchers=[])
         _clear_socket(options.socket)

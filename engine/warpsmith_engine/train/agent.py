@@ -5,8 +5,9 @@
 
 `listen` runs on each training host. `connect`, without its two arguments, is the model's
 `remote_shell`. The agent sends a nonce, and the client answers with the command and an HMAC of
-both, so the token never crosses the network. The connection then becomes the standard input and
-output of the host's node, and each end exits when the other one is lost.
+both, so the token never crosses the network. It adds the ranks' secret, encrypted with the token.
+The connection then becomes the standard input and output of the host's node, and each end exits
+when the other one is lost.
 """
 
 import argparse
@@ -37,6 +38,12 @@ def _signature(token: bytes, nonce: bytes, command: str) -> str:
     return hmac.new(token, nonce + command.encode(), "sha256").hexdigest()
 
 
+def _masked(token: bytes, nonce: bytes, secret: bytes) -> bytes:
+    """Encrypts or decrypts the ranks' secret, with a key stream that is new for each nonce."""
+    stream = hmac.digest(b"mask " + token, nonce, "sha256")
+    return bytes(a ^ b for a, b in zip(secret, stream, strict=True))
+
+
 def _end_handshake(connection: socket.socket) -> None:
     connection.settimeout(None)
     connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
@@ -44,8 +51,8 @@ def _end_handshake(connection: socket.socket) -> None:
         connection.setsockopt(socket.IPPROTO_TCP, option, value)
 
 
-def _read_request(connection: socket.socket, token: bytes) -> str | None:
-    """Returns an authentic command, or None if the peer sends nothing, as a probe does."""
+def _read_request(connection: socket.socket, token: bytes) -> tuple[str, bytes] | None:
+    """Returns an authentic command with the ranks' secret, or None for a probe's silence."""
     nonce = secrets.token_bytes(_NONCE_BYTES)
     connection.settimeout(_HANDSHAKE_TIMEOUT_S)
     connection.sendall(nonce)
@@ -54,16 +61,17 @@ def _read_request(connection: socket.socket, token: bytes) -> str | None:
     if not line:
         return None
     try:
-        command, signature = json.loads(line)
+        command, signature, masked = json.loads(line)
+        secret = _masked(token, nonce, bytes.fromhex(masked))
         authentic = hmac.compare_digest(signature, _signature(token, nonce, command))
     except (ValueError, TypeError, AttributeError, RecursionError):
         authentic = False
     if not authentic:
         raise InputError("the agent rejected the token; give both ends the same --token-file")
-    return str(command)
+    return str(command), secret
 
 
-def _run_node(connection: socket.socket, command: str) -> int:
+def _run_node(connection: socket.socket, command: str, secret: bytes) -> int:
     """Runs this host's node with the agent's own interpreter and packages. Returns its status."""
     module = ["-m", "warpsmith_engine.train"]
     try:
@@ -75,9 +83,10 @@ def _run_node(connection: socket.socket, command: str) -> int:
     if words[start : start + 2] != module:
         raise InputError("the agent starts only the ranks of warpsmith_engine.train")
     _end_handshake(connection)
+    variables = {hosts.NODE_VARIABLE: node.partition("=")[2], hosts.SECRET_VARIABLE: secret.hex()}
     return subprocess.call(
         [sys.executable, *words[start:]],
-        env=os.environ | {hosts.NODE_VARIABLE: node.partition("=")[2]},
+        env=os.environ | variables,
         stdin=connection.fileno(),
         stdout=connection.fileno(),
         stderr=connection.fileno(),
@@ -87,10 +96,10 @@ def _run_node(connection: socket.socket, command: str) -> int:
 def _serve(connection: socket.socket, peer: str, token: bytes) -> None:
     with connection, contextlib.suppress(OSError):
         try:
-            if (command := _read_request(connection, token)) is None:
+            if (request := _read_request(connection, token)) is None:
                 return
             print(f"received a command from {peer}", file=sys.stderr)
-            message = f"the node ended with status {_run_node(connection, command)}"
+            message = f"the node ended with status {_run_node(connection, *request)}"
         except InputError as error:
             message = f"error: {error}"
         print(f"{peer}: {message}", file=sys.stderr)
@@ -109,11 +118,13 @@ def _listen(address: tuple[str, int], token: bytes) -> NoReturn:
 
 def _connect(address: tuple[str, int], token: bytes, command: str) -> NoReturn:
     """Relays the node's output. A node never ends by itself, so the status is always 1."""
+    secret = hosts.read_secret()
     hosts.exit_when_stdin_closes()
     with socket.create_connection(address, _HANDSHAKE_TIMEOUT_S) as connection:
         stream = connection.makefile("rb")
-        signature = _signature(token, stream.read(_NONCE_BYTES), command)
-        connection.sendall(json.dumps([command, signature]).encode() + b"\n")
+        nonce = stream.read(_NONCE_BYTES)
+        request = [command, _signature(token, nonce, command), _masked(token, nonce, secret).hex()]
+        connection.sendall(json.dumps(request).encode() + b"\n")
         _end_handshake(connection)
         while output := stream.read1():
             sys.stderr.buffer.write(output)
@@ -145,7 +156,7 @@ def main() -> NoReturn:
         if options.role == "listen":
             _listen(address, token)
         _connect(address, token, options.command)
-    except (OSError, OverflowError) as error:
+    except (OSError, OverflowError, InputError) as error:
         sys.exit(f"error: agent {options.host}:{options.port}: {error}")
 
 

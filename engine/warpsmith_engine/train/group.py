@@ -20,15 +20,23 @@ T = TypeVar("T")
 
 # Idle ranks wait for the next command inside a collective. The learner enforces deadlines.
 _TIMEOUT = datetime.timedelta(days=365)
+_RENDEZVOUS_TIMEOUT = datetime.timedelta(minutes=30)
 
 
 class Group:
     """With `distributed`, joins the process group that torchrun's environment describes.
 
-    `host` names this rank's host in errors. It is empty on the launcher's host.
+    `host` names this rank's host in errors. It is empty on the launcher's host. With
+    `rendezvous_file`, the ranks exchange their addresses there instead of in torchrun's store.
     """
 
-    def __init__(self, device: torch.device, distributed: bool = False, host: str = "") -> None:
+    def __init__(
+        self,
+        device: torch.device,
+        distributed: bool = False,
+        host: str = "",
+        rendezvous_file: str | None = None,
+    ) -> None:
         self._host = host
         self.device = device
         self.rank = 0
@@ -37,7 +45,14 @@ class Group:
         if device.type == "cuda":
             torch.cuda.set_device(device)
         if distributed:
-            dist.init_process_group("nccl" if device.type == "cuda" else "gloo")
+            backend = "nccl" if device.type == "cuda" else "gloo"
+            if rendezvous_file:
+                store = dist.FileStore(rendezvous_file, -1)  # type: ignore[attr-defined]
+                store.set_timeout(_RENDEZVOUS_TIMEOUT)
+                rank, size = int(os.environ["RANK"]), int(os.environ["WORLD_SIZE"])
+                dist.init_process_group(backend, store=store, rank=rank, world_size=size)
+            else:
+                dist.init_process_group(backend)
             self._control = dist.new_group(backend="gloo", timeout=_TIMEOUT)
             self.rank = dist.get_rank()
             self.size = dist.get_world_size()

@@ -1,5 +1,6 @@
 """Starts the torchrun nodes of other hosts through a remote shell, and ties their lives to ours."""
 
+import contextlib
 import os
 import shlex
 import socket
@@ -13,6 +14,8 @@ import psutil
 from warpsmith_engine.errors import InputError
 
 NODE_VARIABLE = "WARPSMITH_ENGINE_NODE"
+SECRET_VARIABLE = "WARPSMITH_ENGINE_SECRET"
+SECRET_BYTES = 32
 _CONNECT_TIMEOUT_S = 30
 
 
@@ -31,10 +34,11 @@ class Node:
 
 
 def start_remote_nodes(
-    hosts: list[str], remote_shell: list[str], port: int, arguments: list[str]
+    hosts: list[str], remote_shell: list[str], port: int, arguments: list[str], secret: bytes
 ) -> list[threading.Thread]:
     """Starts a node on each host. This process exits with status 1 as soon as one of them ends.
 
+    Each node reads `secret` from its standard input, because other users see a command line.
     Returns the threads that wait for the nodes.
     """
     folders = os.environ.get("PYTHONPATH", "").split(os.pathsep)
@@ -45,15 +49,28 @@ def start_remote_nodes(
         words = ["exec", "env", f"PYTHONPATH={path}", node, sys.executable]
         command = shlex.join([*words, "-m", "warpsmith_engine.train", *arguments])
         try:
-            # Nothing is written to the pipe. The kernel closes it when this process dies.
+            # The kernel closes the pipe when this process dies.
             shell = subprocess.Popen([*remote_shell, host, command], stdin=subprocess.PIPE)
         except OSError as error:
             raise InputError(
                 f"cannot start the remote shell for host {host}: {error}; check --remote-shell"
             ) from error
+        assert shell.stdin
+        with contextlib.suppress(BrokenPipeError):  # The watcher reports the shell's end.
+            os.write(shell.stdin.fileno(), secret.hex().encode() + b"\n")
         watchers.append(threading.Thread(target=_exit_with, args=(shell, host), daemon=True))
         watchers[-1].start()
     return watchers
+
+
+def read_secret() -> bytes:
+    """Returns the secret that `start_remote_nodes` wrote to this process's standard input."""
+    with open(0, "rb", buffering=0, closefd=False) as stream:
+        line = stream.readline(2 * SECRET_BYTES + 2)
+    with contextlib.suppress(ValueError):
+        if len(secret := bytes.fromhex(line.decode())) == SECRET_BYTES:
+            return secret
+    raise InputError("the launcher's secret did not arrive; the remote shell must forward stdin")
 
 
 def exit_when_stdin_closes() -> None:

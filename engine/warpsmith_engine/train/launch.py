@@ -1,18 +1,23 @@
 """Starts the ranks under torchrun, and ties their lives to the launcher's."""
 
 import argparse
+import contextlib
 import ctypes
 import os
+import secrets
 import signal
 import socket
 import sys
+import tempfile
 import threading
 import time
+from collections.abc import Iterator
 
 from warpsmith_engine.errors import InputError
 from warpsmith_engine.train import hosts, site_variables
 
 _LAUNCHER_PID = "WARPSMITH_ENGINE_LAUNCHER_PID"
+_RENDEZVOUS_DIRECTORY = "WARPSMITH_RENDEZVOUS_DIRECTORY"
 _PR_SET_PDEATHSIG = 1
 # A rank that loses a peer exits with status 1. The launcher then waits this long for the peer's
 # node to end, so that the last error names its host.
@@ -34,8 +39,35 @@ def die_with_launcher() -> None:
         sys.exit(1)
 
 
+@contextlib.contextmanager
+def _rendezvous_arguments(options: argparse.Namespace) -> Iterator[list[str]]:
+    """Yields the option that names a private file for the ranks' addresses, if they share a disk.
+
+    Without that file they use torchrun's store, which any peer can read and write.
+    """
+    folder = os.environ.get(_RENDEZVOUS_DIRECTORY) if options.hosts else options.socket.parent
+    if not folder:
+        yield []
+        return
+    try:
+        descriptor, path = tempfile.mkstemp(prefix="rendezvous-", dir=folder)
+    except OSError as error:
+        raise InputError(f"cannot create the ranks' rendezvous file in {folder}: {error}") from error
+    os.close(descriptor)
+    try:
+        yield [f"--rendezvous-file={path}"]
+    finally:
+        with contextlib.suppress(OSError):
+            os.unlink(path)
+
+
 def run_launcher(options: argparse.Namespace, arguments: list[str]) -> int:
     """Runs the ranks of all hosts until one dies, and returns the exit status."""
+    with _rendezvous_arguments(options) as rendezvous:
+        return _run_all_nodes(options, [*arguments, *rendezvous])
+
+
+def _run_all_nodes(options: argparse.Namespace, arguments: list[str]) -> int:
     # A TCPStore listens on all interfaces unless it is given a socket.
     try:
         listener = socket.create_server((options.address, 0))
@@ -50,7 +82,9 @@ def run_launcher(options: argparse.Namespace, arguments: list[str]) -> int:
     # A remote shell starts in another working directory.
     arguments = [*arguments, f"--loss-library={options.loss_library.absolute()}"]
     remote = [*arguments, *(f"--forwarded={each}" for each in site_variables.forwarded(os.environ))]
-    watchers = hosts.start_remote_nodes(options.hosts, options.remote_shell, port, remote)
+    secret = secrets.token_bytes(hosts.SECRET_BYTES)
+    watchers = hosts.start_remote_nodes(options.hosts, options.remote_shell, port, remote, secret)
+    os.environ[hosts.SECRET_VARIABLE] = secret.hex()
 
     from torch.distributed import TCPStore  # type: ignore[attr-defined]
 

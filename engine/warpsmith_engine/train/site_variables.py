@@ -38,7 +38,7 @@ def for_ranks(
         if not environment.get(name) and name not in configured
     }
     if one_host:
-        # Gloo carries pickled objects without authentication, so it stays on loopback.
+        # Gloo encrypts nothing, so it stays on loopback.
         added[_GLOO_INTERFACE] = interface
     return added
 

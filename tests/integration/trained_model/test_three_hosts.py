@@ -54,7 +54,8 @@ def test_full_a_run_on_three_hosts_completes(cluster, tmp_path, tuning):
         )
         hosts.start(
             "server",
-            f"env PYTHONPATH={engine} {sys.executable} -m warpsmith_engine.serve "
+            f"env PYTHONPATH={engine} VLLM_API_KEY='a key of this test' "
+            f"{sys.executable} -m warpsmith_engine.serve "
             f"--model {disk}/tiny --name tiny --device cpu --listen 0.0.0.0:8000",
         )
         hosts.start(
