@@ -348,8 +348,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: warpsmith-0.8.0
 rules:
-  - {apiGroups: [""], resources: [secrets], resourceNames: [warpsmith-keys], verbs: [get, patch]}
-  - {apiGroups: [""], resources: [secrets], resourceNames: [warpsmith-keys-saved], verbs: [get]}
+  - {apiGroups: [""], resources: [secrets], resourceNames: [warpsmith-keys, warpsmith-keys-saved], verbs: [get, patch]}
 ---
 # Source: warpsmith/templates/keys.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -877,8 +876,6 @@ spec:
           value: text
         - name: WARPSMITH_METRICS
           value: 0.0.0.0:9464
-        - name: WARPSMITH_KEEP_STORE_PERCENT
-          value: "70"
         - name: WARPSMITH_REDIS_CA
           value: /redis/redis.crt
         - name: WARPSMITH_REDIS_PASSWORD
@@ -1127,7 +1124,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   # A Job runs once and is immutable, so each revision and each changed pod needs a new Job.
-  name: warpsmith-keys-1-56bd6c
+  name: warpsmith-keys-1-c98ac6
   labels:
     app.kubernetes.io/name: warpsmith
     app.kubernetes.io/instance: "warpsmith"
@@ -1163,6 +1160,7 @@ spec:
         - |
           # Adds the keys that the cluster's Secret lacks. It never replaces one, but it rewrites the rules for single sign-on and
           # revokes the tokens that it made for a removed tenant. If a forced upgrade has emptied the Secret, it restores the saved copy.
+          # With ACTION=save, it only updates that copy.
           api() { curl -sS --cacert /account/ca.crt -H "Authorization: Bearer $(cat /account/token)" "$@"; }
           ask() { api --fail-with-body "$@" "$SECRET"; }
           field() { printf %s "$1" | grep -o "\"$2\": *\"[^\"]*\"" | cut -d'"' -f4; }
@@ -1172,12 +1170,21 @@ spec:
             printf '{"metadata":{"resourceVersion":"%s"},"data":{%s}}' "$(field "$present" resourceVersion)" "$1" >/work/patch
             ask -X PATCH -H 'Content-Type: application/merge-patch+json' -d @/work/patch -o /dev/null
           }
+          entries() { tr -d ' \n' | sed 's/.*"data":{\([^}]*\)}.*/\1/'; }
           present=$(ask)
+          if [ "$ACTION" = save ]; then
+            has peers.toml || exit 0
+            printf '[{"op":"add","path":"/data","value":{%s}}]' "$(printf %s "$present" | entries)" >/work/patch
+            status=$(api -X PATCH -H 'Content-Type: application/json-patch+json' -d @/work/patch -o /dev/null -w '%{http_code}' "$SECRET-saved")
+            echo "$SECRET-saved: status $status"
+            [ "$status" = 200 ] || [ "$status" = 404 ]  # Only an upgrade creates the copy.
+            exit
+          fi
           if ! has peers.toml; then
             status=$(api -o /work/saved -w '%{http_code}' "$SECRET-saved")
             case $status in
               200)
-                patch "$(tr -d ' \n' </work/saved | sed 's/.*"data":{\([^}]*\)}.*/\1/')"
+                patch "$(entries </work/saved)"
                 present=$(ask)
                 echo "$SECRET: restored from the saved copy" ;;
               404) ;;
@@ -1223,6 +1230,8 @@ spec:
         env:
         - name: SECRET
           value: https://kubernetes.default.svc/api/v1/namespaces/warpsmith/secrets/warpsmith-keys
+        - name: ACTION
+          value: fill
         - name: GATEWAY
           value: warpsmith-gateway
         - name: GATEWAY_NAMES

@@ -94,8 +94,10 @@ coordinator:
     keepMb: 0
   # Extra flags; see `warpsmith-coordinator --help`.
   args: []
-  # When the store exceeds this share of its volume, the steps of the oldest episodes are deleted. 0 keeps everything.
-  keepStorePercent: 70
+  # When the store exceeds this share of its volume, the steps of the oldest episodes move to `objectStore`. Without one, they
+  # are deleted. 0 keeps everything, and the coordinator takes no new work while the volume is full. auto means 70 with
+  # `objectStore`, and otherwise 0.
+  keepStorePercent: auto
   storage:
     # The size of the volume, which bounds the history of steps. docs/performance.md gives the bytes per evaluation, and
     # docs/deploy.md describes how to grow the volume. Empty means the installed StatefulSet's size, or else 20Gi, and 1Gi with
@@ -281,7 +283,7 @@ training:
     # Empty means the cluster's default storage class.
     className: ""
   servers:
-    # embedded, vllm or sglang. The embedded server has no authentication. vllm checks `model-key` only on routes under /v1.
+    # embedded, vllm or sglang. The embedded server checks `model-key`, and vllm does so on routes under /v1.
     # sglang checks `model-key`, and `model-admin-key` for weight updates.
     kind: embedded
     # The server's image. It is required for vllm and sglang.
@@ -316,7 +318,7 @@ test:
 
 networkPolicy:
   # Creates one NetworkPolicy per component. If false, every pod can reach all ports, and only keys protect them.
-  # Keep it enabled for training, because ranks accept pickled objects from any peer. The policies let the learner and the
+  # Keep it enabled for training, because the ranks' rendezvous and some of vllm's routes take no key. The policies let the learner and the
   # trainers reach each other on all ports, since torch.distributed picks its ports at run time.
   enabled: true
   # NetworkPolicy peers that serve DNS.
@@ -335,8 +337,7 @@ networkPolicy:
   workerEgress: []
 
 metrics:
-  # NetworkPolicy peers that may read metrics. They must include Prometheus' namespace. Like workers, they can also reach the
-  # routes that replace the weights of vllm and of the embedded server.
+  # NetworkPolicy peers that may read metrics. They must include Prometheus' namespace.
   readers:
     - namespaceSelector: {matchExpressions: [{key: kubernetes.io/metadata.name, operator: In, values: [monitoring, keda]}]}
   # Creates a PodMonitor and alert rules if the Prometheus operator is installed.

@@ -68,7 +68,8 @@ def pods(objects: dict[tuple[str, str], Object]) -> dict[str, Object]:
     found = {}
     for (kind, name), each in objects.items():
         if pod := each if kind == "Pod" else each.get("spec", {}).get("template"):
-            found["keys" if kind == "Job" else name] = pod
+            job = "keys-save" if name.startswith("keys-save") else "keys"
+            found[job if kind == "Job" else name] = pod
     return found
 
 

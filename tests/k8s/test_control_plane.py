@@ -9,6 +9,7 @@ import subprocess
 import time
 from collections import Counter
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -65,6 +66,26 @@ class Release:
     def run_key_job(self, folder: Path, **variables: str) -> Object:
         """Runs the Job's script here, with its account's rights, and returns the Secret's data."""
         (job,) = self.get("jobs").values()
+        self._run_script(job, folder, variables)
+        return self.keys()
+
+    def roll_back(self, flags: str, folder: Path) -> None:
+        """Rolls back, and acts as the kubelet of the hook that saves the keys."""
+
+        def hook_pods() -> list[Object]:
+            time.sleep(0.5)
+            pods = [pod for name, pod in self.get("pods").items() if name.startswith("keys-save")]
+            return [pod for pod in pods if pod["status"]["phase"] != "Succeeded"]
+
+        with ThreadPoolExecutor() as pool:
+            helm = pool.submit(self.shell, f"helm rollback warpsmith {flags}")
+            (pod,) = await_("the hook's pod", hook_pods, 300)
+            self._run_script({"spec": {"template": pod}}, folder, {})
+            command = f"kubectl patch pod {pod['metadata']['name']} --subresource status"
+            self.shell(f"{command} --patch-file /dev/stdin", {"status": {"phase": "Succeeded"}})
+            helm.result()
+
+    def _run_script(self, job: Object, folder: Path, variables: dict[str, str]) -> None:
         (container,) = job["spec"]["template"]["spec"]["containers"]
         self.shell(f"kubectl create token warpsmith-keys >{folder}/token")
         shutil.copy(self.cluster.certificate, folder / "ca.crt")
@@ -76,7 +97,6 @@ class Release:
             value = each.get("value", "")  # The API omits an empty value.
             env[each["name"]] = value.replace("https://kubernetes.default.svc", server)
         subprocess.run([*shell, script], env=env | variables, check=True)
-        return self.keys()
 
     def evict_workers(self, pods: list[Object], node: str, healthy: int) -> Counter[int]:
         """Asks once to evict each of a node's workers, and counts the HTTP statuses."""
@@ -170,7 +190,7 @@ def test_the_default_values_of_the_released_chart_can_be_reused(
     release.install(chart=released_chart)
     release.upgrade("--reuse-values", TOLERANT)
     release.await_running(worker=1, gateway=1, redis=1, keys=1)
-    release.upgrade("--reset-then-reuse-values")
+    release.upgrade("--reset-then-reuse-values --set objectStore.url=s3://kernels/lab")
     coordinator = release.get("statefulsets")["coordinator"]
     assert "WARPSMITH_KEEP_STORE_PERCENT" in json.dumps(coordinator["spec"])
 
@@ -274,7 +294,7 @@ def break_and_roll_back(release: Release) -> None:
         "--reuse-values", {name: {"args": [BAD_FLAG]} for name in ("coordinator", "learner")}
     )
     await_("both failing pods", lambda: failing() == 2)
-    release.shell("helm rollback warpsmith")
+    release.shell("helm rollback warpsmith --no-hooks")
     await_("the failing pods to vanish", lambda: failing() == 0)
     release.await_running(coordinator=1, learner=1)
 
@@ -291,7 +311,7 @@ def test_a_rollback_follows_an_upgrade_that_the_api_rejected(
     release.shell(f"helm install warpsmith {CHART} --server-side={server_side}")
     with pytest.raises(AssertionError, match="Forbidden"):
         release.upgrade("--reuse-values --set coordinator.storage.size=1Ti")
-    release.shell("helm rollback warpsmith")
+    release.shell("helm rollback warpsmith --no-hooks")
     assert len(release.get("jobs")) == 1
 
 
@@ -330,12 +350,17 @@ def test_forced_operations_keep_the_keys(release: Release, tmp_path: Path) -> No
     for _ in range(2):  # The second upgrade must not save the emptied Secret.
         release.upgrade(f"--reuse-values {force}")
     assert release.run_key_job(tmp_path) == keys
-    release.shell(f"helm rollback warpsmith 1 {force}")
-    assert release.run_key_job(tmp_path) == keys
+    lines = base64.b64decode(keys["tokens"]).decode().splitlines()
+    revocation = {"stringData": {"tokens": "\n".join(lines[:-1])}}
+    release.shell("kubectl patch secret warpsmith-keys --patch-file /dev/stdin", revocation)
+    revoked = release.keys()
+    release.roll_back(f"1 {force}", tmp_path)
+    assert not release.keys()
+    assert release.run_key_job(tmp_path) == revoked != keys
 
     release.shell("""kubectl patch secret warpsmith-keys -p '{"stringData": {"model-key": "a"}}'""")
     rotated = release.keys()
-    release.shell("helm rollback warpsmith 2")
+    release.roll_back("2", tmp_path)
     assert release.run_key_job(tmp_path) == rotated
     release.upgrade(f"--reuse-values {force}")
     assert release.run_key_job(tmp_path) == rotated != keys

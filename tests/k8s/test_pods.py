@@ -27,7 +27,7 @@ def test_every_pod_takes_the_defaults_and_its_own_settings() -> None:
     training = {"enabled": True, "base": "/cache/model", "nodes": 2, "servers": own}
     more = {"podDefaults": pod_settings("all"), "clockd": {"enabled": True}, "training": training}
     found = pods(render(values, more))
-    assert set(found) == EVERY_POD | {"trainer", "server"}
+    assert set(found) == EVERY_POD | {"trainer", "server", "keys-save"}
     for component, pod in found.items():
         spec, container = pod["spec"], pod["spec"]["containers"][0]
         for name in ("all", "own"):
@@ -88,13 +88,21 @@ def test_monitor_and_rules_have_the_label_that_prometheus_selects(
         assert objects[kind, "warpsmith"]["metadata"]["labels"]["release"] == release
 
 
-def test_the_store_is_limited_unless_the_limit_is_zero() -> None:
+def test_no_steps_are_deleted_by_default_unless_object_storage_keeps_them() -> None:
     def limits(values: Object) -> list[str]:
         env = pods(render(values))["coordinator"]["spec"]["containers"][0]["env"]
         return [each["value"] for each in env if each["name"] == "WARPSMITH_KEEP_STORE_PERCENT"]
 
-    assert limits({}) == ["70"]
-    assert limits({"coordinator": {"keepStorePercent": 0}}) == []
+    storage = {"objectStore": {"url": "s3://kernels/lab"}}
+    assert limits({}) == []
+    assert limits(storage) == ["70"]
+    assert limits({"coordinator": {"keepStorePercent": 50}}) == ["50"]
+    assert limits(storage | {"coordinator": {"keepStorePercent": 0}}) == []
+
+
+def test_backups_can_be_turned_off() -> None:
+    objects = render({"objectStore": {"url": "s3://kernels/lab", "backupSeconds": 0}})
+    assert "--backup-every-s=0" in pods(objects)["coordinator"]["spec"]["containers"][0]["args"]
 
 
 def test_the_manual_lists_the_ports_of_the_chart_and_of_systemd() -> None:

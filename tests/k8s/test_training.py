@@ -81,6 +81,14 @@ def test_only_ranks_reach_ranks_and_only_workers_reach_servers(objects: Objects)
         assert not any(connects(objects, source, target, port) for port in ["redis", "zeromq"])
 
 
+def test_the_monitoring_namespace_reaches_only_a_servers_puller(objects: Objects) -> None:
+    rules = objects["NetworkPolicy", "server"]["spec"]["ingress"]
+    (ports,) = (rule["ports"] for rule in rules if "namespaceSelector" in rule["from"][0])
+    assert ports == [{"port": "puller"}]
+    scraped = objects["PodMonitor", "warpsmith"]["spec"]["podMetricsEndpoints"]
+    assert {each["port"] for each in scraped} == {"metrics", "puller", "https"}
+
+
 def test_reward_files_lie_beside_the_list_and_an_edit_restarts_no_pod() -> None:
     def rendered(source: str) -> Objects:
         entry = {"function": "mine.py:short", "options": {"weight": 0.5}}
@@ -130,7 +138,7 @@ def test_scaling_the_servers_restarts_their_clients_but_no_server_or_trainer(
         ("vllm", True, {"VLLM_SERVER_DEV_MODE", "VLLM_API_KEY"}),
         ("sglang", False, {"--enable-lora", "--lora-target-modules=all", "MODEL_ADMIN_KEY"}),
         ("sglang", False, {"--disable-shared-experts-fusion"}),
-        ("embedded", False, {"warpsmith_engine.serve"}),
+        ("embedded", False, {"warpsmith_engine.serve", "VLLM_API_KEY"}),
     ],
 )
 def test_servers_are_prepared_for_weight_updates(kind: str, full: bool, wanted: set[str]) -> None:

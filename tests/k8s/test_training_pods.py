@@ -71,11 +71,11 @@ def release(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Release]:
 
 def check_dashboard(release: Release) -> None:
     """Has Prometheus scrape the pods, and expects data for each query of the dashboard."""
-    ports = {"learner-0": 9464, "worker-host-0": 9464, "server-0": 8000, "server-1": 8000}
+    ports = {"learner-0": 9464, "worker-host-0": 9464, "server-0": 7412, "server-1": 7412}
     targets = [
         {
             "targets": [f"{release.pods.address[pod]}:{port}"],
-            "labels": {"pod": pod, "container": "warpsmith-server" if port == 8000 else pod},
+            "labels": {"pod": pod, "container": "warpsmith-server" if port == 7412 else pod},
         }
         for pod, port in ports.items()
     ]

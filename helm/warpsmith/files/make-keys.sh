@@ -1,5 +1,6 @@
 # Adds the keys that the cluster's Secret lacks. It never replaces one, but it rewrites the rules for single sign-on and
 # revokes the tokens that it made for a removed tenant. If a forced upgrade has emptied the Secret, it restores the saved copy.
+# With ACTION=save, it only updates that copy.
 api() { curl -sS --cacert /account/ca.crt -H "Authorization: Bearer $(cat /account/token)" "$@"; }
 ask() { api --fail-with-body "$@" "$SECRET"; }
 field() { printf %s "$1" | grep -o "\"$2\": *\"[^\"]*\"" | cut -d'"' -f4; }
@@ -9,12 +10,21 @@ patch() {
   printf '{"metadata":{"resourceVersion":"%s"},"data":{%s}}' "$(field "$present" resourceVersion)" "$1" >/work/patch
   ask -X PATCH -H 'Content-Type: application/merge-patch+json' -d @/work/patch -o /dev/null
 }
+entries() { tr -d ' \n' | sed 's/.*"data":{\([^}]*\)}.*/\1/'; }
 present=$(ask)
+if [ "$ACTION" = save ]; then
+  has peers.toml || exit 0
+  printf '[{"op":"add","path":"/data","value":{%s}}]' "$(printf %s "$present" | entries)" >/work/patch
+  status=$(api -X PATCH -H 'Content-Type: application/json-patch+json' -d @/work/patch -o /dev/null -w '%{http_code}' "$SECRET-saved")
+  echo "$SECRET-saved: status $status"
+  [ "$status" = 200 ] || [ "$status" = 404 ]  # Only an upgrade creates the copy.
+  exit
+fi
 if ! has peers.toml; then
   status=$(api -o /work/saved -w '%{http_code}' "$SECRET-saved")
   case $status in
     200)
-      patch "$(tr -d ' \n' </work/saved | sed 's/.*"data":{\([^}]*\)}.*/\1/')"
+      patch "$(entries </work/saved)"
       present=$(ask)
       echo "$SECRET: restored from the saved copy" ;;
     404) ;;

@@ -64,6 +64,8 @@ spec:
 {{- $name := include "warpsmith.name" . }}
 {{- include "warpsmith.chown" (list . "coordinator" .Values.coordinator.resources "data") }}
 {{- $database := .Values.coordinator.database | default dict }}
+{{- $keepPercent := .Values.coordinator.keepStorePercent }}
+{{- if eq (toString $keepPercent) "auto" }}{{ $keepPercent = (.Values.objectStore).url | empty | ternary 0 70 }}{{ end }}
 {{- if gt (int .Values.coordinator.replicas) 1 }}
 affinity:
   podAntiAffinity:
@@ -85,8 +87,8 @@ containers:
       {{- if and $database.address $database.keepMb }}
       - --keep-store-mb={{ int64 $database.keepMb }}
       {{- end }}
-      {{- if and (.Values.objectStore).url .Values.objectStore.backupSeconds }}
-      - --backup-every-s={{ int64 .Values.objectStore.backupSeconds }}
+      {{- if (.Values.objectStore).url }}
+      - --backup-every-s={{ dig "backupSeconds" 21600 .Values.objectStore | int64 }}
       {{- end }}
       {{- with .Values.coordinator.args }}
       {{- toYaml . | nindent 6 }}
@@ -104,8 +106,8 @@ containers:
       - {name: PGSSLMODE, value: verify-full}
       - {name: PGSSLROOTCERT, value: /database/ca.crt}
       {{- end }}
-      {{- else if .Values.coordinator.keepStorePercent }}
-      - {name: WARPSMITH_KEEP_STORE_PERCENT, value: {{ quote .Values.coordinator.keepStorePercent }}}
+      {{- else if $keepPercent }}
+      - {name: WARPSMITH_KEEP_STORE_PERCENT, value: {{ quote $keepPercent }}}
       {{- end }}
       {{- include "warpsmith.objectStore" . | indent 6 }}
       {{- include "warpsmith.redis" . | nindent 6 }}

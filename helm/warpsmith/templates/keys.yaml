@@ -35,8 +35,7 @@ metadata:
   name: {{ $name }}
   labels: {{- include "warpsmith.labels" $who | nindent 4 }}
 rules:
-  - {apiGroups: [""], resources: [secrets], resourceNames: [{{ $name }}], verbs: [get, patch]}
-  - {apiGroups: [""], resources: [secrets], resourceNames: [{{ $name }}-saved], verbs: [get]}
+  - {apiGroups: [""], resources: [secrets], resourceNames: [{{ $name }}, {{ $name }}-saved], verbs: [get, patch]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -47,7 +46,7 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}}
 subjects:
   - {kind: ServiceAccount, name: {{ $name }}, namespace: {{ quote .Release.Namespace }}}
 ---
-{{- $template := include "warpsmith.keysPod" . }}
+{{- $template := include "warpsmith.keysPod" (list . "fill") }}
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -61,19 +60,35 @@ spec:
     matchLabels: {{- include "warpsmith.selector" $who | nindent 6 }}
       revision: {{ quote .Release.Revision }}
   template: {{- $template }}
+---
+{{- $template = include "warpsmith.keysPod" (list . "save") }}
+# A rollback renders no template, so this Job updates the saved copy. An older copy would bring back revoked keys.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $name }}-save-{{ $template | sha256sum | trunc 6 }}
+  labels: {{- include "warpsmith.labels" $who | nindent 4 }}
+  annotations: {helm.sh/hook: pre-rollback, helm.sh/hook-delete-policy: "before-hook-creation,hook-succeeded"}
+spec:
+  template: {{- $template }}
 {{- end }}
 
 {{- define "warpsmith.keysPod" }}
+{{- $action := last . }}
+{{- with first . }}
 {{- $who := list . "keys" }}
 {{- /* The Job needs its own account, also if `podDefaults` names another. */}}
 {{- $account := dict "serviceAccountName" (include "warpsmith.secret" .) }}
-{{- $revision := dict "labels" (dict "revision" (toString .Release.Revision)) }}
+{{- $revision := dict "labels" (dict "revision" (eq $action "save" | ternary "rollback" (toString .Release.Revision))) }}
 {{- $pod := include "warpsmith.podSettings" (list . $account .Values.keys.pod $revision) | fromJson }}
     metadata: {{- include "warpsmith.podMetadata" (append $who $pod) | nindent 6 }}
-    spec: {{- include "warpsmith.podSpec" (list . $pod (include "warpsmith.selector" $who | fromYaml) (include "warpsmith.keysSpec" .)) | nindent 6 }}
+    spec: {{- include "warpsmith.podSpec" (list . $pod (include "warpsmith.selector" $who | fromYaml) (include "warpsmith.keysSpec" (list . $action))) | nindent 6 }}
+{{- end }}
 {{- end }}
 
 {{- define "warpsmith.keysSpec" }}
+{{- $action := last . }}
+{{- with first . }}
 {{- $name := include "warpsmith.secret" . }}
 {{- $gateway := printf "%s-gateway" (include "warpsmith.name" .) }}
 {{- $qualified := printf "%s.%s" $gateway .Release.Namespace }}
@@ -91,6 +106,7 @@ containers:
       - | {{- .Files.Get "files/make-keys.sh" | nindent 8 }}
     env:
       - {name: SECRET, value: "https://kubernetes.default.svc/api/v1/namespaces/{{ .Release.Namespace }}/secrets/{{ $name }}"}
+      - {name: ACTION, value: {{ $action }}}
       - {name: GATEWAY, value: {{ $gateway }}}
       - {name: GATEWAY_NAMES, value: {{ join "," $names | quote }}}
       - {name: REDIS, value: {{ include "warpsmith.name" . }}-redis}
@@ -109,4 +125,5 @@ volumes:
       sources:
         - serviceAccountToken: {path: token, expirationSeconds: 3600}
         - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
+{{- end }}
 {{- end }}

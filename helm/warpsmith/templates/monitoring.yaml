@@ -20,7 +20,8 @@ spec:
   podMetricsEndpoints:
     - port: metrics
     {{- if include "warpsmith.trains" . }}
-    - port: model
+    - port: puller  # It forwards the metrics of its model server.
+      relabelings: [{action: replace, targetLabel: container, replacement: warpsmith-server}]
     {{- end }}
     - port: https  # the gateway
       scheme: https

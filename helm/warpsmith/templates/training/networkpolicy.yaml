@@ -32,7 +32,7 @@ spec:
     - ports: [{port: relay}]
       from:
         - {{ include "warpsmith.peer" (list . "server") }}
-    - ports: [{port: model}]  # The servers export metrics on their only port.
+    - ports: [{port: puller}]  # It forwards the server's metrics, and its other routes need the model's key.
       from: {{- toYaml .Values.metrics.readers | nindent 8 }}
   egress:
     - {{- toYaml $dns | nindent 6 }}

@@ -96,7 +96,7 @@ containers:
       # Another project's image has no account for this user, and its root is read-only.
       - {name: HOME, value: /tmp}
       - {name: USER, value: warpsmith}
-      {{- $keys := dict "vllm" (dict "VLLM_API_KEY" "model-key") "sglang" (dict "MODEL_KEY" "model-key" "MODEL_ADMIN_KEY" "model-admin-key") }}
+      {{- $keys := dict "embedded" (dict "VLLM_API_KEY" "model-key") "vllm" (dict "VLLM_API_KEY" "model-key") "sglang" (dict "MODEL_KEY" "model-key" "MODEL_ADMIN_KEY" "model-admin-key") }}
       {{- range $variable, $key := get $keys $servers.kind | default dict }}
       - name: {{ $variable }}
         valueFrom: {secretKeyRef: {name: {{ include "warpsmith.secret" $ | quote }}, key: {{ $key }}}}
