@@ -5,13 +5,12 @@
 // A message for a peer that is away, or for which too much waits (send_backlog.h), is refused and
 // counted, never parked: conversations repeat what matters. Bytes that are no ZeroMQ, half
 // greetings and messages over 64 MiB cost their own connection only, and are counted. So does
-// holding too much of what is no whole message yet, or was not taken (connection_guard.h). Noise
-// that happens to look like ZeroMQ's first protocol comes out as a message of a peer that nobody
-// knows, for the codec to refuse.
+// holding too much of what is no whole message yet, or was not taken (connection_guard.h).
 //
 // With keys every byte is encrypted, both sides prove who they are, and a peer's routing id begins
 // with the name of its key and ends with a secret, so that nobody speaks as another or hears what
-// is for it. Without keys an endpoint is one of this machine.
+// is for it. Without keys an endpoint is one of this machine, and a router admits only its own
+// user (local_admission.h).
 #pragma once
 
 #include <memory>
