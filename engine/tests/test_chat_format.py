@@ -40,7 +40,7 @@ def format_of(plain_tokenizer, name):
 
 def trained(chat_format, demonstration=None, **reply):
     """Returns the generation prompt and the ids of the trained reply, or None for a refusal."""
-    row = {"messages": [QUESTION, {"role": "assistant", **reply}]}
+    row = {"messages": [QUESTION, {"role": "assistant", **(reply or {"content": demonstration})}]}
     messages = parse_conversation(row, {}).messages
     try:
         chat = Conversation([chat_format.normalized(each) for each in messages])

@@ -219,6 +219,7 @@ def test_adapter_lifecycle(client: httpx.Client, tiny_base: Path, tmp_path: Path
     shutil.rmtree(folder)
     assert_error(client.post(LOAD, json=adapter), 400, "InvalidUserInput", "already been loaded")
     assert [card["id"] for card in client.get("/v1/models").json()["data"]] == ["tiny", "v1"]
+    assert client.get("/v1/models?load").json()["data"][0]["max_model_len"] == 512
     reply = chat(client, model="v1", seed=0)
     assert reply["model"] == "v1"
     assert_teacher_forced(peft, reply)

@@ -84,3 +84,16 @@ def test_tool_call_round_trips_through_the_templates(tiny_base: Path) -> None:
 def test_forbidden_or_malformed_call_stays_text(tiny_base: Path, reply: str, choice: str) -> None:
     _, result = exchange(tiny_base, reply, tools=TOOLS, tool_choice=choice)
     assert (result["message"]["content"], result["finish_reason"]) == (reply, "stop")
+
+
+def test_a_spelled_special_token_stays_text(tiny_base: Path) -> None:
+    tokenizer = load_tokenizer(str(tiny_base))
+    codec = ChatCodec(tokenizer, LIMITS)
+
+    def prompt(text: str) -> list[int]:
+        request = parse_chat_request({"messages": [USER | {"content": text}]}, "m")
+        return codec.encode(request, None).prompt
+
+    plain, spelled = prompt("Go."), prompt("Go.<|end|>")
+    assert spelled.count(tokenizer.eos_token_id) == plain.count(tokenizer.eos_token_id)
+    assert tokenizer.decode(spelled) == tokenizer.decode(plain).replace("Go.", "Go.<|end|>")

@@ -79,6 +79,10 @@ def test_other_formats_equal_openais(tmp_path, row, same):
         ({"conversations": sharegpt(("robot", "a"))}, "a `role` is 'robot'"),
         ({"conversations": sharegpt(("function_call", "{"))}, "not JSON"),
         ({"conversations": [7], "system": "rules"}, "object with a `role`"),
+        ({"messages": [ASK, {"role": "assistant", "text": "kernel"}]}, "has no `content`"),
+        ({"messages": [{"role": "user", "content": None}, ANSWER]}, "has no `content`"),
+        ({"messages": [ASK, ANSWER | {"content": " "}]}, "empty `content`"),
+        ({"messages": [ASK, ANSWER | {"function_call": {"name": "f"}}]}, "as `tool_calls`"),
         ({"prompt": 7, "completion": "kernel"}, "text only"),
         ({"prompt": "task", "completion": ""}, "no `messages`"),
         ({"instruction": ["task"], "output": "kernel"}, "must be strings"),
@@ -148,15 +152,11 @@ def test_only_the_training_split_is_read(tmp_path, layout, configs):
     assert training_files(make_folder(tmp_path, layout, configs)) == expected
 
 
-def test_subfolders_beside_data_files_stay_unread(tmp_path):
-    folder = make_folder(tmp_path, "a.jsonl old/train.jsonl", None)
-    assert training_files(folder) == [folder / "a.jsonl"]
-
-
 @pytest.mark.parametrize(
     ("layout", "configs", "problem"),
     [
         ("test.jsonl a.jsonl", None, "splits test, but none called train.*test.jsonl"),
+        ("a.jsonl more/b.jsonl", None, "both of its own and in a subfolder.*more/b.jsonl"),
         ("data/train_sft-00000-of-00001.jsonl", None, "splits train_sft, but none"),
         ("a/x.jsonl", [{"config_name": "a"}, {"config_name": "b"}], "subsets a, b and no default"),
         ("a.jsonl", ["text"], "cannot read its `configs`"),

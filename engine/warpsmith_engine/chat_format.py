@@ -14,10 +14,9 @@ from typing import Any
 from transformers import PreTrainedTokenizerBase
 
 from warpsmith_engine.errors import InputError
-from warpsmith_engine.messages import Message
+from warpsmith_engine.literal_text import LiteralText
+from warpsmith_engine.messages import REASONING_KEYS, Message
 
-# Servers, data sets and chat templates use these three names for a message's reasoning.
-REASONING_KEYS = ("reasoning_content", "reasoning", "thinking")
 _MARKER = "WarpsmithReplyMarker"
 _QUESTION: Message = {"role": "user", "content": "user"}
 _ANSWER: Message = {"role": "assistant", "content": _MARKER}
@@ -84,6 +83,7 @@ class ChatFormat:
 
     def plain_reply_ids(self, text: str) -> list[int]:
         """Returns a reply without tool calls. Unlike a template, it never trims the answer."""
+        text = self._literal.hide_in_text(text, "assistant")
         reasoning, answer = self._split_reasoning(text)
         whole = self.render(Conversation([_QUESTION, with_reasoning(_ANSWER, reasoning)]), 2)
         lead, found, _ = whole.removeprefix(self._generation_prompt).rpartition(_MARKER)
@@ -94,6 +94,20 @@ class ChatFormat:
         elif reasoning:
             _check_reasoning_is_allowed(self._generation_prompt)
         return [*self.encode(text), self._end_of_turn]
+
+    def as_text(self, chat: Conversation) -> Conversation:
+        """Returns the conversation in a form whose spelled special tokens `encode` keeps as text."""
+        try:
+            messages = [self._literal.hide_in_message(each) for each in chat.messages]
+            return replace(chat, messages=messages, tools=self._literal.hide_in_tools(chat.tools))
+        except RecursionError as error:
+            raise InputError("a message or a tool is nested too deeply") from error
+
+    def prompt_ids(self, chat: Conversation) -> list[int]:
+        """Returns the ids after which the model writes the conversation's next reply."""
+        return self.encode(
+            self.render(self.as_text(chat), len(chat.messages), generation_prompt=True)
+        )
 
     def normalized(self, message: Message) -> Message:
         """Moves reasoning in `<think>` tags to its own member, if the template reads that.
@@ -153,11 +167,14 @@ class ChatFormat:
         return str(text)
 
     def encode(self, text: str) -> list[int]:
-        ids: list[int] = self._tokenizer.encode(text, add_special_tokens=False, verbose=False)
-        return ids
+        return self._literal.encode(text, self._encode)
 
     def decode(self, ids: list[int]) -> str:
         return str(self._tokenizer.decode(ids, clean_up_tokenization_spaces=False))
+
+    def _encode(self, text: str) -> list[int]:
+        ids: list[int] = self._tokenizer.encode(text, add_special_tokens=False, verbose=False)
+        return ids
 
     def _reply_text(self, chat: Conversation, index: int, prompt_text: str) -> str:
         whole = self.render(chat, index + 1)
@@ -183,6 +200,15 @@ class ChatFormat:
         if found and (found[1] or self._opens_reasoning) and "<think>" not in found[2]:
             return found[2].strip(), found[3]
         return "", text
+
+    @cached_property
+    def _literal(self) -> LiteralText:
+        frame = ""
+        for first in ([], [{"role": "system", "content": "system"}]):
+            chat = Conversation([*first, _QUESTION, _ANSWER, _QUESTION])
+            with contextlib.suppress(InputError):  # Some templates reject a system message.
+                frame += self.render(chat, len(chat.messages), generation_prompt=True)
+        return LiteralText(self._tokenizer, frame)
 
     @cached_property
     def _generation_prompt(self) -> str:

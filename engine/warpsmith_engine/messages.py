@@ -7,6 +7,8 @@ from warpsmith_engine.errors import InputError
 
 Message = dict[str, Any]
 
+# Servers, data sets and chat templates use these three names for a message's reasoning.
+REASONING_KEYS = ("reasoning_content", "reasoning", "thinking")
 # These are arguments of `apply_chat_template` itself, not variables of a template.
 RESERVED_KWARGS = {"chat_template", "continue_final_message", "return_assistant_tokens_mask"}
 

@@ -12,7 +12,7 @@ Routes:
         Returns `vllm:prompt_tokens_total` and `vllm:generation_tokens_total` of finished replies,
         `vllm:num_requests_running` and `vllm:num_requests_waiting`, in Prometheus' format.
     GET /v1/models
-        Lists NAME and the loaded adapters.
+        Lists NAME and the loaded adapters. With `?load`, it loads the model and adds max_model_len.
     POST /v1/chat/completions
         Samples one reply, without streaming. Reads `model` (NAME or an adapter; 404 if unknown),
         `messages`, `max_tokens` or `max_completion_tokens`, `temperature`, `top_p`, `top_k`,

@@ -80,6 +80,9 @@ class Api:
     async def _models(self, request: Request) -> Response:
         name = self._options.name
         cards: list[Json] = [{"id": name, "root": self._options.base, "parent": None}]
+        # The model loads on first use, so a plain listing cannot know its context.
+        if "load" in request.query_params:
+            cards[0]["max_model_len"] = await asyncio.wrap_future(self._worker.context_length())
         cards += [{"id": key, "root": a.path, "parent": name} for key, a in self._adapters.items()]
         common = {"object": "model", "created": int(time.time()), "owned_by": "warpsmith"}
         return _json({"object": "list", "data": [card | common for card in cards]})

@@ -7,7 +7,8 @@ import uuid
 from transformers import PreTrainedTokenizerBase
 
 from warpsmith_engine.architecture import ModelLimits
-from warpsmith_engine.chat_format import ChatFormat
+from warpsmith_engine.chat_format import ChatFormat, Conversation
+from warpsmith_engine.errors import InputError
 from warpsmith_engine.messages import RESERVED_KWARGS
 from warpsmith_engine.serve.lora import Adapter
 from warpsmith_engine.serve.protocol import ApiError, ChatRequest, Json
@@ -22,7 +23,8 @@ class ChatCodec:
         self._limits = limits
         self._own_template = tokenizer.chat_template
         self._eos_ids = limits.eos_ids | ({tokenizer.eos_token_id} - {None})
-        self._stop_ids = self._eos_ids | ChatFormat(tokenizer).stop_ids()
+        self._format = ChatFormat(tokenizer)
+        self._stop_ids = self._eos_ids | self._format.stop_ids()
         self._token_entries: dict[int, Json] = {}
 
     def encode(self, request: ChatRequest, adapter: Adapter | None) -> Sequence:
@@ -37,7 +39,8 @@ class ChatCodec:
             template := request.chat_template or self._own_template
         ) != self._tokenizer.chat_template:
             self._tokenizer.chat_template = template
-            self._stop_ids = self._eos_ids | ChatFormat(self._tokenizer).stop_ids()
+            self._format = ChatFormat(self._tokenizer)
+            self._stop_ids = self._eos_ids | self._format.stop_ids()
         prompt = self._tokenize(request)
         context = self._limits.context
         max_tokens = request.max_tokens or max(context - len(prompt), 1)
@@ -83,17 +86,11 @@ class ChatCodec:
     def _tokenize(self, request: ChatRequest) -> list[int]:
         if reserved := RESERVED_KWARGS & request.template_kwargs.keys():
             raise ApiError(f"`{min(reserved)}` is not a template variable.", "chat_template_kwargs")
+        chat = Conversation(list(request.messages), list(request.tools), request.template_kwargs)
         try:
-            text = self._tokenizer.apply_chat_template(
-                request.messages,
-                tools=list(request.tools) or None,
-                add_generation_prompt=True,
-                tokenize=False,
-                **request.template_kwargs,
-            )
-            prompt: list[int] = self._tokenizer.encode(str(text), add_special_tokens=False)
-        except Exception as error:  # A template is a program and may raise any exception.
-            raise ApiError(f"Cannot apply the chat template: {error}", "messages") from error
+            prompt = self._format.prompt_ids(chat)
+        except InputError as error:
+            raise ApiError(f"{str(error)[0].upper()}{str(error)[1:]}.", "messages") from error
         if not prompt:
             raise ApiError("The chat template produced an empty prompt.", "messages")
         if max(prompt) >= self._limits.vocabulary:

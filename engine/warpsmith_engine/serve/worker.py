@@ -78,6 +78,17 @@ class Worker:
         self._jobs.put(partial(self._read_adapter, path, future))
         return future
 
+    def context_length(self) -> Future[int]:
+        """Returns the future length of the longest sequence. It loads the model."""
+        future: Future[int] = Future()
+
+        def job() -> None:
+            with _reporting_errors(future):
+                future.set_result(self._load().scheduler.runner.limits.context)
+
+        self._jobs.put(job)
+        return future
+
     def reload_weights(self, path: str) -> Future[None]:
         """Replaces the model's weights between two decode steps."""
         return self._submit(partial(self._reload, path))

@@ -48,9 +48,7 @@ class ChatEncoder:
     def prompt(self, system: str, user: str) -> list[int]:
         """Returns the ids that the embedded server and vLLM give to the two messages."""
         messages = [{"role": "system", "content": system}, {"role": "user", "content": user}]
-        return self._format.encode(
-            self._format.render(Conversation(messages), 2, generation_prompt=True)
-        )
+        return self._format.prompt_ids(Conversation(messages))
 
     def reply(self, text: str) -> list[int]:
         return self._format.plain_reply_ids(text)
@@ -62,6 +60,7 @@ class ChatEncoder:
         rewrites earlier messages, for example to remove their reasoning, starts a new sequence.
         A message with `weight: 0` is only context, as in OpenAI's fine-tuning files.
         """
+        chat = self._format.as_text(chat)
         chat = replace(chat, messages=[self._format.normalized(each) for each in chat.messages])
         trained = [
             index

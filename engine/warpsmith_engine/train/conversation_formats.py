@@ -4,9 +4,9 @@ import json
 from collections.abc import Iterable
 from typing import Any
 
-from warpsmith_engine.chat_format import REASONING_KEYS, Conversation, with_reasoning
+from warpsmith_engine.chat_format import Conversation, with_reasoning
 from warpsmith_engine.errors import InputError
-from warpsmith_engine.messages import RESERVED_KWARGS, Message, template_message
+from warpsmith_engine.messages import REASONING_KEYS, RESERVED_KWARGS, Message, template_message
 
 Columns = dict[str, Any]
 
@@ -67,7 +67,10 @@ def _messages(row: Columns) -> list[Any]:
         messages = [_from_sharegpt(each) for each in turns]
     elif row.get("prompt") and row.get("completion"):
         # As in TRL, the assistant messages of a prompt are only context.
-        context = [_message(each) | {"weight": 0} for each in _side(row["prompt"], "user")]
+        context = [
+            each | {"weight": 0} if isinstance(each, dict) else each
+            for each in _side(row["prompt"], "user")
+        ]
         messages = [*context, *_side(row["completion"], "assistant")]
     elif (row.get("instruction") or row.get("input")) and row.get("output"):
         messages = _from_alpaca(row)
@@ -146,4 +149,19 @@ def _message(given: object) -> Message:
     texts = [message.pop(key, "") for key in REASONING_KEYS]
     if not all(isinstance(text, str) for text in texts):
         raise InputError("a message's reasoning must be a string")
-    return with_reasoning(message, next(filter(None, texts), ""))
+    message = with_reasoning(message, next(filter(None, texts), ""))
+    _check_content(message, isinstance(given, dict) and given.get("content") is not None)
+    return message
+
+
+def _check_content(message: Message, has_content: bool) -> None:
+    """Rejects a message that would be trained or shown without a part of what it holds."""
+    if message.get("function_call") and "tool_calls" not in message:
+        raise InputError("a message has a `function_call`; write it as `tool_calls`")
+    if "tool_calls" in message or "reasoning" in message:
+        return
+    if not has_content:
+        raise InputError(f"a message of the {message['role']} has no `content`")
+    is_trained = message["role"] == "assistant" and message.get("weight") != 0
+    if is_trained and not message["content"].strip():
+        raise InputError("an assistant message has an empty `content` and no tool call")

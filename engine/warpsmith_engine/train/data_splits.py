@@ -82,8 +82,14 @@ def _matching(folder: Path, patterns: str | Sequence[str]) -> list[Path]:
 
 
 def _named_splits(folder: Path) -> Splits:
-    # Unlike `datasets`, it ignores subfolders beside data files, as earlier releases do.
-    files = _data_files(folder, "*") or _data_files(folder, "**")
+    files = _data_files(folder, "**")
+    nested = [file for file in files if file.parent != folder]
+    # A subfolder beside data files may hold more data, or an old copy of it.
+    if 0 < len(nested) < len(files):
+        raise InputError(
+            f"{folder} has data files both of its own and in a subfolder, such as {nested[0]}; "
+            "move one of the two, or list the files under `configs` in its README.md"
+        )
     rules: list[Callable[[Path], list[str]]] = [
         lambda file: [shard[1]] if (shard := _SHARD.fullmatch(file.as_posix())) else [],
         lambda file: _splits_named_in(file.parts[:-1]),

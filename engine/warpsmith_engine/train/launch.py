@@ -52,7 +52,9 @@ def _rendezvous_arguments(options: argparse.Namespace) -> Iterator[list[str]]:
     try:
         descriptor, path = tempfile.mkstemp(prefix="rendezvous-", dir=folder)
     except OSError as error:
-        raise InputError(f"cannot create the ranks' rendezvous file in {folder}: {error}") from error
+        raise InputError(
+            f"cannot create the ranks' rendezvous file in {folder}: {error}"
+        ) from error
     os.close(descriptor)
     try:
         yield [f"--rendezvous-file={path}"]

@@ -32,7 +32,9 @@ def require_signatures(secret: bytes) -> None:
         def load(self) -> Any:
             signature, data = self._file.read(_DIGEST_BYTES), self._file.read()
             if not hmac.compare_digest(signature, hmac.digest(secret, data, _DIGEST)):
-                raise pickle.UnpicklingError("a process that is not one of the ranks sent an object")
+                raise pickle.UnpicklingError(
+                    "a process that is not one of the ranks sent an object"
+                )
             return pickle.loads(data)
 
     # PyTorch looks these two names up for each object.

@@ -14,6 +14,8 @@ from warpsmith.episodes import Episode, Reply
 from warpsmith.prompts import Message
 
 _PLACEHOLDER = "warpsmith-reply-placeholder"
+# The gateway removes this zero-width space from a kernel, as common/model/reply.h describes.
+_TOKEN_BREAK = "\u200b"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -55,6 +57,7 @@ class ChatFormat:
 
     def __init__(self, tokenizer: Any, options: Mapping[str, Any] | None = None) -> None:
         self._tokenizer, self._options = tokenizer, dict(options or {})
+        self._added = tokenizer.get_added_vocab()
 
     def prompt_ids(self, messages: Sequence[Message], tools: list[dict[str, Any]]) -> list[int]:
         """Raises ValueError if the template has no place for the tools."""
@@ -68,7 +71,7 @@ class ChatFormat:
     ) -> list[int]:
         """Returns the ids that close a reply, hold the messages, and open the next reply."""
         stop = "" if sampled.reply.cut_off else self._tokenizer.decode(sampled.ids[-1:])
-        if stop not in self._tokenizer.get_added_vocab():
+        if stop not in self._added:
             stop = ""
         assistant: dict[str, Any] = {"role": "assistant", "content": _PLACEHOLDER}
         if stop and messages[0]["role"] == "tool":
@@ -96,13 +99,23 @@ class ChatFormat:
     def _render(self, messages: Sequence[Mapping[str, Any]], tools: list[dict[str, Any]]) -> str:
         return str(
             self._tokenizer.apply_chat_template(
-                list(messages),
+                [self._as_text(message) for message in messages],
                 tools=tools or None,
                 add_generation_prompt=True,
                 tokenize=False,
                 **self._options,
             )
         )
+
+    def _as_text(self, message: Mapping[str, Any]) -> Mapping[str, Any]:
+        """Breaks each added token that a kernel or a log spells, so that it stays text."""
+        text = message.get("content")
+        if message["role"] not in ("user", "tool") or not isinstance(text, str):
+            return message
+        for token in self._added:
+            if token[:1] in ("<", "[", "]") and token in text:
+                text = text.replace(token, token[0] + _TOKEN_BREAK + token[1:])
+        return {**message, "content": text}
 
     def _encode(self, text: str) -> list[int]:
         return list(self._tokenizer.encode(text, add_special_tokens=False))
