@@ -8,7 +8,8 @@ a number for each turn, or one number that stands for all turns. The result is o
     {"rewards": [...], "advantages": [...]}  both; the rewards are then only reported
 
 A masked turn is never trained, so its entry is ignored and may be None. An advantage of None leaves
-its turn out of the loss. examples.py has two functions, and docs/rewards.md shows how to list one.
+its turn out of the loss. A turn that cheated always gets the group's lowest value, and at most its
+built-in reward. examples.py has two functions, and docs/rewards.md shows how to list one.
 """
 
 from dataclasses import dataclass, field

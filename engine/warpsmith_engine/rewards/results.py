@@ -22,7 +22,25 @@ def checked_result(result: object, group: Group) -> dict[str, PerTurn]:
         raise BadResultError(
             f'the result has the keys {list(named)}; use "rewards" or "advantages"'
         )
-    return {name: _of_group(name, values, group) for name, values in named.items()}
+    return {
+        name: _with_cheats_penalized(_of_group(name, values, group), group)
+        for name, values in named.items()
+    }
+
+
+def _with_cheats_penalized(values: PerTurn, group: Group) -> PerTurn:
+    """Gives each cheat the group's lowest value, or its built-in reward if that is lower.
+
+    The function's scale is unknown, so the built-in reward alone could beat an honest failure.
+    """
+    given = [value for of_episode in values for value in of_episode if value is not None]
+    return [
+        [
+            min([turn.reward, *given]) if turn.cheated and turn.reward is not None else value
+            for value, turn in zip(of_episode, episode.turns, strict=True)
+        ]
+        for of_episode, episode in zip(values, group.episodes, strict=True)
+    ]
 
 
 def _of_group(name: str, values: object, group: Group) -> PerTurn:
