@@ -150,7 +150,7 @@ def test_outputs_and_gradients_match_with_trained_weights(kind, tmp_path):
     assert_close(fast(*fewer), original(*fewer), rtol=1e-3, atol=1e-4)
 
 
-def unusual_calls(compile):
+def unusual_calls():
     """Returns functions with their arguments. Lint would refuse the first three as rewards."""
     x, hidden = torch.randn(8, 64), torch.ones(64, 64).triu(1).bool()
     image = torch.randn(2, 8, 6, 6).contiguous(memory_format=torch.channels_last)
@@ -160,11 +160,7 @@ def unusual_calls(compile):
         (lambda x: x.t().clone(memory_format=torch.contiguous_format), (x,)),
         (lambda x, y: x.sin() * y, (torch.randn(8, 192)[:, 64:128], torch.randn(64).expand(8, 64))),
         (lambda x: (x.sigmoid(), x.mean((2, 3)), x.amax(1) > 0), (image,)),
-        # Inductor removes a conversion to 16 bits and back before the back end sees the graph.
-        (
-            lambda x: x.bfloat16().float() * torch.arange(64),
-            (x.bfloat16().float() if compile else x,),
-        ),
+        (lambda x: x.bfloat16().float() * torch.arange(64), (x,)),
         (lambda x, v: x * v.rsqrt() + v.log(), (x, torch.rand(8, 1) ** 8 + 1e-3)),
         (
             lambda scores, mask: (scores + mask).softmax(-1),
@@ -177,7 +173,7 @@ def unusual_calls(compile):
 @pytest.mark.parametrize("compile_baseline", [False, True])
 def test_trivial_strided_masked_and_indexed_regions_verify(compile_baseline, tmp_path):
     torch.manual_seed(0)
-    calls = unusual_calls(compile_baseline)
+    calls = unusual_calls()
     examples = [lambda module, f=f, args=args: module(f, *args) for f, args in calls]
     fast = warpsmith.optimize(
         lambda function, *args: function(*args),
@@ -193,6 +189,18 @@ def test_trivial_strided_masked_and_indexed_regions_verify(compile_baseline, tmp
         before, got = kernel_calls(), fast(function, *arguments)
         assert kernel_calls() > before
         assert_close(got, function(*arguments), check_stride=True, rtol=1e-4, atol=1e-4)
+
+
+def test_a_wrong_compilation_does_not_excuse_itself(tmp_path):
+    def function(x):
+        return x.tanh() * (-1 if torch.compiler.is_dynamo_compiling() else 1)
+
+    x = torch.randn(8, 64)
+    options = FORCED | {"compile_baseline": True}
+    fast = warpsmith.optimize(function, x, evaluations=1, store=tmp_path, **options)
+    report = fast.warpsmith_report
+    assert (report["result"], report["inductor_fails"]) == ("eager", True)
+    assert fast(x).equal(x.tanh())
 
 
 def test_a_kernel_that_is_wrong_on_the_real_values_is_rejected(tmp_path, monkeypatch):

@@ -22,6 +22,8 @@ _TRIAL_LIMIT_S, _REPORT_LIMIT_S = 10, 1
 _TOLERANCE, _TOLERANCE_OF_16_BITS = 0.01, 0.1
 # A module may amplify rounding errors. The result may then have this multiple of Inductor's error.
 _ERROR_FACTOR = 3
+# A result with a larger error has no correct digit, so Inductor's own error does not excuse it.
+_MAX_ERROR = 0.5
 
 
 class WholeCalls:
@@ -111,9 +113,9 @@ class WholeCalls:
         wrong = [name for name, error in errors.items() if not error <= self._tolerance]
         if wrong and self._compile:
             usual = self._errors([], example)
-            wrong = [
-                n for n in wrong if not errors[n] <= _ERROR_FACTOR * usual.get(n, 0) < math.inf
-            ]
+            limits = {n: _ERROR_FACTOR * usual.get(n, 0) for n in wrong}
+            limits = {n: min(one, _MAX_ERROR) for n, one in limits.items() if one < math.inf}
+            wrong = [n for n in wrong if not errors[n] <= limits.get(n, 0)]
         return next((f"{name} has a relative error of {errors[name]:.2g}" for name in wrong), "")
 
     def is_right(self, targets: Sequence[Target]) -> bool:
