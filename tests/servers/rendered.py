@@ -34,7 +34,8 @@ _RECORDER = f"""#!{sys.executable}
 import json, os, pathlib, sys, time
 program = pathlib.Path(sys.argv[0])
 port = next(word for word in sys.argv if word.startswith("--port=")).partition("=")[2]
-variables = {{name: value for name, value in os.environ.items() if name.startswith("VLLM_")}}
+wanted = ("VLLM_", "PYTHONPATH")
+variables = {{name: value for name, value in os.environ.items() if name.startswith(wanted)}}
 program.with_name(port).write_text(json.dumps([[program.name, *sys.argv[1:]], variables]))
 program.with_name(port).rename(program.with_name(port + ".json"))
 time.sleep(3600)
@@ -88,6 +89,7 @@ def from_slurm(kind: str, full: bool, base: Path, port: int, folder: Path) -> Re
             script.terminate()
     (job / "models.toml").rename(folder / "models.toml")
     words, recorded = json.loads(record.read_text())
+    words = [word.replace(f"{job}/secrets", f"{folder}/secrets") for word in words]
     return Replica(Command(words, recorded), folder / "models.toml", folder / "scratch/0")
 
 

@@ -6,6 +6,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+import httpx
+import psutil
 import pytest
 from local_cluster import RUN_TIMEOUT_S, Cluster, Object, call, local_cluster, running
 from real_server import Command, RealServer, require
@@ -83,6 +85,19 @@ def test_doctor_passes_both_replicas_and_names_the_flag_of_the_other_tuning(site
         for row in [*(f"ok +{{}} {part}" for part in parts), other_tuning]:
             assert re.search(row.format(replica), table), table
     assert table.count("note ") == 2 * other_tuning.count("note "), table
+
+
+def test_slurms_server_needs_a_key_that_is_not_on_its_command_line(site: Deployment):
+    server, key = site.servers[0], (site.folder / "secrets/model-key").read_text().strip()
+    route = {"vllm": "/collective_rpc", "sglang": "/update_weights_from_disk"}[site.kind]
+    with httpx.Client(base_url=server.url, trust_env=False, timeout=RUN_TIMEOUT_S) as client:
+        assert client.post(route, json={}).status_code == 401
+        assert client.get("/v1/models").status_code == 401
+        assert client.get("/v1/models", headers={"Authorization": f"Bearer {key}"}).is_success
+    port = "--port=" + server.url.rpartition(":")[2]
+    commands = [each.info["cmdline"] or [] for each in psutil.process_iter(["cmdline"])]
+    (command,) = {" ".join(words) for words in commands if port in words}
+    assert key not in command
 
 
 def test_both_replicas_sample_from_each_version(site: Deployment):

@@ -277,6 +277,7 @@ def test_run_survives_preemption_in_apptainer(slurm: PrivateSlurm):
     (server,) = (each for node in NODES for each in slurm.processes(node, "sglang.launch_server"))
     assert (server / "root/for-servers").exists()
     assert b"--disable-shared-experts-fusion" in (server / "cmdline").read_bytes()
+    assert b"api-key" not in (server / "cmdline").read_bytes()
     set_delay(slurm, 0)
     preempt(job)
     check_complete(job, 960, restarts=1)
