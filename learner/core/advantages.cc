@@ -75,33 +75,50 @@ void Shuffle(std::span<const ScoredEpisode> batch, std::vector<Rewards>& rewards
   for (size_t i = all.size(); i > 1; --i) std::swap(*all[i - 1], *all[random.Below(i)]);
 }
 
+// Gives a masked turn, and each turn that its episode lost by ending there, the mean reward of the
+// group's other episodes at that turn.
+void FillInMaskedTurns(std::span<const ScoredEpisode> batch, std::vector<Rewards>& rewards) {
+  struct Total {
+    double sum = 0;
+    int count = 0;
+  };
+  std::map<GroupId, std::map<size_t, Total>> totals;  // The inner keys are turns.
+  for (size_t i = 0; i < batch.size(); ++i)
+    for (size_t t = 0; t < rewards[i].size(); ++t)
+      if (rewards[i][t]) {
+        Total& total = totals[batch[i].id.group][t];
+        total.sum += rewards[i][t]->reward;
+        ++total.count;
+      }
+  for (size_t i = 0; i < batch.size(); ++i) {
+    const bool is_cut = !rewards[i].empty() && !rewards[i].back();
+    for (const auto& [t, total] : totals[batch[i].id.group]) {
+      if (is_cut && t >= rewards[i].size()) rewards[i].resize(t + 1);
+      if (t < rewards[i].size() && !rewards[i][t])
+        rewards[i][t] = TurnReward{.reward = total.sum / total.count};
+    }
+  }
+}
+
 struct Estimator {
   std::string_view name;
   std::optional<double> discount;         // none: the algorithm's
   std::optional<double> deviation_floor;  // none: advantages are not normalized
   bool leaves_one_out = true;
   bool skips_equal_returns = false;
-  bool skips_cut_returns = false;  // of turns whose later reward was masked
   bool shuffles = false;
   bool seeks_best = false;
 };
 constexpr std::array kEstimators = {
     Estimator{.name = "trloo", .discount = 0, .deviation_floor = kStandardDeviationFloor},
     Estimator{.name = "trloo_to_go", .discount = 1, .deviation_floor = kStandardDeviationFloor},
-    Estimator{.name = "trloo_discounted", .skips_equal_returns = true, .skips_cut_returns = true},
+    Estimator{.name = "trloo_discounted", .skips_equal_returns = true},
     Estimator{.name = "grpo",
               .deviation_floor = kGrpoDeviationFloor,
               .leaves_one_out = false,
-              .skips_equal_returns = true,
-              .skips_cut_returns = true},
-    Estimator{.name = "shuffled",
-              .skips_equal_returns = true,
-              .skips_cut_returns = true,
-              .shuffles = true},
-    Estimator{.name = "entropic",
-              .skips_equal_returns = true,
-              .skips_cut_returns = true,
-              .seeks_best = true},
+              .skips_equal_returns = true},
+    Estimator{.name = "shuffled", .skips_equal_returns = true, .shuffles = true},
+    Estimator{.name = "entropic", .skips_equal_returns = true, .seeks_best = true},
 };
 
 const Estimator* FindEstimator(std::string_view name) {
@@ -132,7 +149,6 @@ std::vector<TurnAdvantages> AdvantagesOfEpisodes(const Estimator& estimator,
                                                  const Algorithm& algorithm,
                                                  std::span<const ScoredEpisode> batch) {
   const bool by_episode = !algorithm.episode_reward.empty();
-  const bool skips_cut = by_episode || (estimator.skips_cut_returns && algorithm.discount > 0);
   std::vector<TurnAdvantages> advantages;
   std::vector<Rewards> rewards;
   std::map<std::pair<GroupId, size_t>, std::vector<size_t>> peers;  // by group and candidate
@@ -140,13 +156,12 @@ std::vector<TurnAdvantages> AdvantagesOfEpisodes(const Estimator& estimator,
     const auto& [id, scores, trainable] = batch[i];
     advantages.emplace_back(scores.size());
     rewards.push_back(RewardsOfScores(scores, by_episode));
-    // A masked turn ends its episode, so it can only be the last one.
-    if (skips_cut && !scores.empty() && scores.back().masked) continue;
     for (size_t t = 0; t < scores.size(); ++t)
       if (trainable[t]) peers[{id.group, t}].push_back(i);
   }
   if (estimator.shuffles) Shuffle(batch, rewards);
   if (estimator.seeks_best) DemoteCopies(batch, rewards);
+  FillInMaskedTurns(batch, rewards);
   const double discount = estimator.discount.value_or(algorithm.discount);
   std::vector<Returns> returns;
   for (const Rewards& of_episode : rewards)

@@ -5,8 +5,7 @@
 // episodes on one task, with return g and the N episodes whose turn t is trainable:
 //
 //   trloo         g = the turn's own reward.
-//   trloo_to_go   g = the sum of rewards of this turn and later ones; infrastructure turns add
-//                 nothing.
+//   trloo_to_go   g = the sum of rewards of this turn and later ones.
 //
 //   advantage = (g_i - mean of the others' g) / max(s, 1e-3),   s = standard deviation of all N
 //             = N / (N - 1) * (g_i - mean of all g) / max(s, 1e-3)
@@ -21,8 +20,7 @@
 //
 // The estimators for language models use g = the turn's reward plus later ones, discounted by
 // `algorithm.discount` per turn (Baronio et al., "Kevin", 2025). They skip peers with equal
-// returns, which would contribute no gradient. They also skip an episode that ends in a masked
-// turn, because its returns lack a reward that its peers have.
+// returns, which would contribute no gradient.
 //
 //   trloo_discounted   advantage = g_i - mean of the others' g. It is not normalized, because in a
 //                      group of similar kernels s measures timing noise.
@@ -35,9 +33,11 @@
 //   gets
 //                      its group's lowest reward, because it would otherwise often be the best.
 //
-// With `algorithm.episode_reward`, every estimator takes the episode's reward as g in each turn,
-// and skips an episode that ends in a masked turn. common/model/episode_reward.h says how cheats
-// and repeated kernels count.
+// With `algorithm.episode_reward`, every estimator takes the episode's reward as g in each turn.
+// common/model/episode_reward.h says how cheats and repeated kernels count.
+//
+// A masked turn is never trained, but the turns before it are. In their returns, the masked turn
+// and those that it cut off count with the mean reward of the group's other episodes at that turn.
 //
 // Before any estimator runs, the learner gives equal kernels equal rewards (shared_rewards.h).
 //

@@ -131,11 +131,11 @@ TEST(Trloo, LeavesInfrastructureOutOfTheMean) {
   EXPECT_FALSE(credit[2][0].trainable);
 }
 
-TEST(TrlooToGo, SumsLaterRewardsAndSkipsLostTurns) {
+TEST(TrlooToGo, SumsLaterRewardsAndTakesThePeersMeanForLostTurns) {
   const auto credit = Estimate({EpisodeOf(1, {Rewarded(0), Lost(), Rewarded(4)}),
                                 EpisodeOf(1, {Rewarded(2), Rewarded(1), Rewarded(1)})},
                                "trloo_to_go");
-  EXPECT_NEAR(credit[0][0].advantage, 0, 1e-9);  // 4 against 4
+  EXPECT_NEAR(credit[0][0].advantage, 2, 1e-9);  // 0 + 1 + 4 against 4
   EXPECT_FALSE(credit[0][1].trainable);
   EXPECT_FALSE(credit[1][1].trainable);  // its only peer was lost
   EXPECT_NEAR(credit[0][2].advantage, 2, 1e-12);
@@ -228,17 +228,28 @@ TEST(LanguageModelEstimators, AMaskedTurnEarnsNoAdvantageForTheTurnsBeforeIt) {
   }
 }
 
+TEST(LanguageModelEstimators, AMaskedTurnDoesNotEraseTheTurnsBeforeIt) {
+  const std::vector batch = {EpisodeOf(1, {Rewarded(-1), Lost()}),
+                             EpisodeOf(1, {Rewarded(1), Rewarded(0), Rewarded(2)}),
+                             EpisodeOf(1, {Rewarded(1), Rewarded(2), Rewarded(0)})};
+  for (const auto& [name, advantage] : {std::pair("", -2.0), {"mean", -2.0 / 3}, {"last", 0.0}}) {
+    const auto credit =
+        *EstimateAdvantages({.advantage = "trloo_discounted", .episode_reward = name}, batch);
+    EXPECT_TRUE(credit[0][0].trainable) << name;
+    EXPECT_NEAR(credit[0][0].advantage, advantage, 1e-12) << name;
+    EXPECT_FALSE(credit[0][1].trainable) << name;
+  }
+}
+
 TEST(EpisodeReward, EveryTurnGetsTheAdvantageOfItsEpisode) {
   const std::vector batch = {EpisodeOf(0, {Rewarded(3), Rewarded(-1)}),
-                             EpisodeOf(0, {Rewarded(1), Rewarded(2)}),
-                             EpisodeOf(0, {Rewarded(9), Lost()})};
+                             EpisodeOf(0, {Rewarded(1), Rewarded(2)})};
   for (const auto& [name, advantage] : {std::pair("best", 1.0), {"last", -3.0}, {"mean", -0.5}}) {
     const auto credit =
         *EstimateAdvantages({.advantage = "trloo_discounted", .episode_reward = name}, batch);
     for (const size_t turn : {0U, 1U}) {
       EXPECT_DOUBLE_EQ(credit[0][turn].advantage, advantage) << name;
       EXPECT_DOUBLE_EQ(credit[1][turn].advantage, -advantage) << name;
-      EXPECT_FALSE(credit[2][turn].trainable) << name;
     }
   }
 }
