@@ -62,6 +62,8 @@ struct Measurement {
   fixedUs @27 :Float64;
   # The host device charges each call this much for passing and allocating its tensors. It is a part
   # of `candidateUs`. It is 0 on a GPU, and in records of releases up to 0.6.
+  unsteady @28 :Bool;
+  # Every attempt was too noisy because of the candidate, so the last one counts with its interval.
 }
 
 enum Stage {
@@ -228,6 +230,9 @@ enum InfrastructureKind {
 struct Infrastructure {
   kind @0 :InfrastructureKind $Record.init("InfrastructureKind::kInternal");
   detail @1 :Text;
+  provoked @2 :Bool;
+  # The evaluator has evidence that the candidate caused the failure. Training rejects such a
+  # candidate instead of masking its turn.
 }
 
 struct Outcome {

@@ -185,6 +185,9 @@ struct BufferSpec {
   value @7 :List(Float64) $Record.optional;
   # A one-element input holds this value in every run, because host code reads it.
   seed @8 :UInt64;  # If it is not 0, this input has the same data in every run, drawn from this seed.
+  gaps @9 :List(UInt64);
+  # A temp that holds several allocations has gaps between them, which no step may write. Each gap is
+  # two entries: the offset of its first byte, and the offset after its last.
 }
 
 struct EmbeddedPointer {

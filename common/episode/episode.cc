@@ -14,7 +14,6 @@
 #include "common/model/reward_formula.h"
 #include "common/model/triton_source.h"
 #include "common/model/unsupported.h"
-#include "common/model/worker_parts.h"
 
 namespace warpsmith {
 namespace {
@@ -177,15 +176,17 @@ Episode::Verdict Episode::Evaluated(Evaluation evaluation, Step& next) {
   // A run that asks for Triton gets only workers that have it, so the answer is at fault.
   if (FailedForLackOfTriton(wanted_.candidate, evaluation))
     evaluation.outcome = Rejected{"Triton is not available in this run; answer in CUDA"};
-  // A run likewise gets only workers with the parts that its form needs.
-  if (const auto* trouble = std::get_if<Infrastructure>(&evaluation.outcome);
-      trouble != nullptr && IsMissingPart(*trouble) && !IsMissingPart(*trouble, kDirectPart))
-    evaluation.outcome = Rejected{trouble->detail, RejectionKind::kUnsupported};
-  evaluation.outcome = AsSeenInTraining(evaluation.outcome);
   if (!called_) MaskIfFormulaHasNoValue(reward_formula_, evaluation);
+  // A provoked failure counts against the candidate only if it recurs.
+  if (const auto* trouble = std::get_if<Infrastructure>(&evaluation.outcome);
+      trouble == nullptr || !trouble->provoked || tries_ > 0)
+    evaluation.outcome = AsSeenInTraining(evaluation.outcome);
   if (const auto* trouble = std::get_if<Infrastructure>(&evaluation.outcome)) {
     if (++tries_ < 2) return Verdict::kTryAgain;
     if (MeansDeviceGone(trouble->kind)) return Verdict::kDeviceGone;
+    // The reward of such a turn does not depend on its candidate.
+    if (cheated_in_call_ && !called_ && trouble->kind != InfrastructureKind::kBadTask)
+      evaluation.outcome = Rejected{"a tool call of this turn cheated", RejectionKind::kCheat};
   }
   const bool rewarded = IsRewarded(evaluation.outcome);
   if (called_) {

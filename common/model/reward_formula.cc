@@ -225,19 +225,26 @@ void MaskIfFormulaHasNoValue(std::string_view formula, Evaluation& evaluation) {
   if (formula.empty() || !IsRewarded(evaluation.outcome)) return;
   const Result<double> value = FormulaValue(formula, evaluation);
   if (value) return;
-  // The formula needs the energy if it has a value once the evaluation has some.
-  const auto lacks_only_energy = [&] {
+  // The formula fails for lack of these figures if giving them a value changes its result.
+  const auto needs = [&](std::string_view suffix) {
     RewardFigures figures = FiguresOf(evaluation);
-    for (const char* name : {"candidate_joules", "baseline_joules"})
-      if (!figures[name]) figures[name] = 1;
-    return RunFormula(formula, figures, true).has_value() &&
-           !RunFormula(formula, FiguresOf(evaluation), true);
+    for (auto& [name, figure] : figures)
+      if (!figure && name.ends_with(suffix)) figure = 1;
+    const Result<double> with = RunFormula(formula, figures, true);
+    const Result<double> without = RunFormula(formula, FiguresOf(evaluation), true);
+    return !without && (with || with.error().message != without.error().message);
   };
-  const bool hopeless = evaluation.device.kind != DeviceKind::kCuda && lacks_only_energy();
+  const bool hopeless = evaluation.device.kind != DeviceKind::kCuda && needs("_joules");
+  // A candidate chooses its figures' values, and can fail the runs that measure its share. It
+  // cannot remove a baseline or an energy counter.
+  const bool provoked = !needs("") || (needs("kernel_share") && SpeedupOf(evaluation.outcome) > 0 &&
+                                       evaluation.host_code != HostCode::kDirect);
   evaluation.outcome = Infrastructure{
-      hopeless ? InfrastructureKind::kBadTask : InfrastructureKind::kInternal,
-      fmt::format("the reward formula has no value{}: {}",
-                  hopeless ? ", because only GPUs count energy" : "", value.error().message)};
+      .kind = hopeless ? InfrastructureKind::kBadTask : InfrastructureKind::kInternal,
+      .detail =
+          fmt::format("the reward formula has no value{}: {}",
+                      hopeless ? ", because only GPUs count energy" : "", value.error().message),
+      .provoked = provoked};
 }
 
 Result<double> RewardOf(RewardKind kind, std::string_view formula, const Evaluation& evaluation) {

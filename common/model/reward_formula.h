@@ -36,7 +36,8 @@ struct FormulaNeeds {
 
 // Replaces an outcome for which the formula has no value by an infrastructure outcome with the
 // reason, so that no learner trains on it. Its kind is kBadTask, which fails the run, if the
-// formula needs energy figures and the device is no GPU.
+// formula needs energy figures and the device is no GPU. It is `provoked` unless a figure is
+// missing for a reason outside the candidate.
 void MaskIfFormulaHasNoValue(std::string_view formula, Evaluation& evaluation);
 
 // Returns the formula's value if there is a formula, and otherwise the reward of this kind.

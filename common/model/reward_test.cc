@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "common/model/unsupported.h"
+#include "common/model/worker_parts.h"
 
 namespace warpsmith {
 namespace {
@@ -93,6 +94,13 @@ TEST(Reward, AMistakeOrALimitRanksWithACompileError) {
   const Outcome refused = AsSeenInTraining(RefusedSizes("they are small"));
   ASSERT_TRUE(IsRewarded(refused));
   EXPECT_EQ(Reward(RewardKind::kHybrid, refused), compile_error);
+}
+
+TEST(Reward, OnlyAFailureThatTheCandidateCannotChooseIsMasked) {
+  EXPECT_TRUE(IsRewarded(AsSeenInTraining(MissingPartFailure({kCutlassPart, ""}))));
+  EXPECT_TRUE(IsRewarded(AsSeenInTraining(Provoked(InfrastructureKind::kOutOfMemory, ""))));
+  EXPECT_FALSE(IsRewarded(AsSeenInTraining(MissingPartFailure({kDirectPart, ""}))));
+  EXPECT_FALSE(IsRewarded(AsSeenInTraining(Infrastructure{InfrastructureKind::kOutOfMemory, ""})));
 }
 
 TEST(Outcome, DescribesItselfInOneLine) {

@@ -1,5 +1,7 @@
 #include "common/model/unsupported.h"
 
+#include "common/model/worker_parts.h"
+
 namespace warpsmith {
 namespace {
 
@@ -24,8 +26,12 @@ Outcome RefusedSizes(const std::string& why) {
 
 Outcome AsSeenInTraining(const Outcome& outcome) {
   const auto* failure = std::get_if<Infrastructure>(&outcome);
-  if (failure == nullptr || !MeetsALimit(outcome)) return outcome;
-  return Rejected{failure->detail, RejectionKindOf(outcome)};
+  if (failure == nullptr) return outcome;
+  if (MeetsALimit(outcome)) return Rejected{failure->detail, RejectionKindOf(outcome)};
+  // The task asks for direct execution. Every other missing part is the candidate's choice.
+  if (failure->provoked || (IsMissingPart(*failure) && !IsMissingPart(*failure, kDirectPart)))
+    return Rejected{failure->detail, RejectionKind::kUnsupported};
+  return outcome;
 }
 
 bool MeetsALimit(const Outcome& outcome) {

@@ -8,6 +8,7 @@
 
 #include <string>
 #include <string_view>
+#include <utility>
 #include <variant>
 
 #include "schema/outcome.h"
@@ -36,12 +37,18 @@ constexpr std::string_view kUnsupportedPrefix = "Warpsmith does not support this
           RejectionKind::kNeedsGpu};
 }
 
+// Returns a failure that the candidate has caused, although it may not be a fault of the candidate.
+// A worker withdraws the mark if a control fails too (evaluator/shell/failure_attribution.h).
+[[nodiscard]] inline Outcome Provoked(InfrastructureKind kind, std::string detail) {
+  return Infrastructure{.kind = kind, .detail = std::move(detail), .provoked = true};
+}
+
 // Returns the outcome of a solution that accepts only sizes which the host device cannot run.
 [[nodiscard]] Outcome RefusedSizes(const std::string& why);
 
 // Returns the outcome as training sees it. An infrastructure outcome is masked, so a policy could
-// avoid a bad reward by provoking one. Those that the candidate's own source causes therefore
-// become rejections.
+// avoid a bad reward by provoking one. Those that the candidate causes therefore become
+// rejections: a limit, a provoked failure, and the use of a part that the worker lacks.
 [[nodiscard]] Outcome AsSeenInTraining(const Outcome& outcome);
 
 // Returns whether the outcome is one of this file's, which a score lists apart.

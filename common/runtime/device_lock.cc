@@ -26,10 +26,14 @@ Result<UniqueFd> LockExclusively(const std::string& path, const std::function<bo
 
 }  // namespace
 
-Result<UniqueFd> LockDevice(const std::string& uuid, const std::function<bool()>& wait) {
-  const char* folder = std::getenv(kDeviceLocksVariable);
-  if (folder == nullptr || *folder == 0 || uuid.empty()) return UniqueFd();
-  const std::string stem = std::string(folder) + "/" + uuid;
+std::string DeviceLockStem(const std::string& uuid, const std::string& own_folder) {
+  const char* named = std::getenv(kDeviceLocksVariable);
+  const std::string folder = named != nullptr && *named != 0 ? named : own_folder;
+  return folder.empty() || uuid.empty() ? "" : folder + "/" + uuid;
+}
+
+Result<UniqueFd> LockDevice(const std::string& stem, const std::function<bool()>& wait) {
+  if (stem.empty()) return UniqueFd();
   ASSIGN_OR_RETURN(const UniqueFd gate, LockExclusively(stem + ".gate", wait));
   return LockExclusively(stem + ".lock", wait);
 }

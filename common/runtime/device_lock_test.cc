@@ -27,22 +27,23 @@ class DeviceLockTest : public ::testing::Test {
 
 TEST_F(DeviceLockTest, ReportsAFolderThatDoesNotExist) {
   ::setenv(kDeviceLocksVariable, (folder_.path() / "missing").c_str(), 1);
-  EXPECT_EQ(LockDevice("GPU-1", [] { return true; }).error().code, ErrorCode::kInternal);
+  EXPECT_EQ(LockDevice(DeviceLockStem("GPU-1", ""), [] { return true; }).error().code,
+            ErrorCode::kInternal);
 }
 
 TEST_F(DeviceLockTest, ExcludesOthersFromItsOwnDeviceOnly) {
   const auto never = [] { return false; };
-  const auto held = LockDevice("GPU-1", never);
+  const auto held = LockDevice(DeviceLockStem("GPU-1", ""), never);
   ASSERT_TRUE(held);
   EXPECT_LT(TryLock("GPU-1.lock", LOCK_SH).get(), 0);
-  EXPECT_EQ(LockDevice("GPU-1", never).error().code, ErrorCode::kUnavailable);
-  EXPECT_TRUE(LockDevice("GPU-2", never));
+  EXPECT_EQ(LockDevice(DeviceLockStem("GPU-1", ""), never).error().code, ErrorCode::kUnavailable);
+  EXPECT_TRUE(LockDevice(DeviceLockStem("GPU-2", ""), never));
 }
 
 TEST_F(DeviceLockTest, KeepsNewSharedHoldersOutWhileItWaits) {
   UniqueFd trainer = TryLock("GPU-1.lock", LOCK_SH);
   int waits = 0;
-  EXPECT_TRUE(LockDevice("GPU-1", [&] {
+  EXPECT_TRUE(LockDevice(DeviceLockStem("GPU-1", ""), [&] {
     EXPECT_LT(TryLock("GPU-1.gate", LOCK_EX).get(), 0);
     trainer = UniqueFd();
     return ++waits == 1;

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <utility>
 
+#include "common/model/unsupported.h"
 #include "common/runtime/files.h"
 #include "common/suite/resolve.h"
 #include "common/wire/from_json.h"
@@ -122,8 +123,8 @@ CompileResult TritonCompiler::CompileKernel(const TritonKernel& kernel,
     return Outcome(Infrastructure{InfrastructureKind::kInternal, triton_.error().message});
   const auto capability = ComputeCapability(architecture);
   if (!capability)
-    return Outcome(Infrastructure{InfrastructureKind::kUnsupportedArchitecture,
-                                  fmt::format("Triton does not compile for \"{}\"", architecture)});
+    return Provoked(InfrastructureKind::kUnsupportedArchitecture,
+                    fmt::format("Triton does not compile for \"{}\"", architecture));
   if (const auto problem = ttir::Screen(kernel.ir))
     return Outcome(Rejected{ttir::Describe(*problem), RejectionKind::kNeedsDirect});
   const auto folder = TempDirectory::Make("warpsmith-triton-");

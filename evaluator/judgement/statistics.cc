@@ -187,7 +187,7 @@ Validity JudgeValidity(const ValidityEvidence& evidence, const NoiseRule& rule) 
     return Validity::kNoisy;
   if (evidence.noise > rule.most_noise && !(rule.decided_excuses_noise && evidence.decided))
     return Validity::kNoisy;
-  if ((!evidence.slower && RelativeSpread(evidence.candidate_us) > rule.most_spread) ||
+  if ((!evidence.excuses_candidate && RelativeSpread(evidence.candidate_us) > rule.most_spread) ||
       RelativeSpread(evidence.baseline_us) > rule.most_spread)
     return Validity::kNoisy;
   return Validity::kValid;

@@ -68,9 +68,9 @@ struct ValidityEvidence {
   size_t void_blocks = 0;
   double noise = 0;      // of AaNoise
   bool decided = false;  // the comparison is no tie, for all the noise
-  // The comparison is SLOWER. The candidate's own spread then does not invalidate the measurement,
-  // because a losing kernel could otherwise vary its time to have its reward masked.
-  bool slower = false;
+  // The candidate's own spread does not invalidate a SLOWER result or a last attempt, because a
+  // kernel could otherwise vary its time to have its reward masked.
+  bool excuses_candidate = false;
   std::span<const double> clocks_mhz;  // seen while the candidate ran; zeros are unknown
   double locked_mhz = 0;               // 0: clocks are observed
 };

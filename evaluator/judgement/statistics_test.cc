@@ -237,7 +237,7 @@ TEST(Validity, ASlowerCandidateCannotMaskItsResultWithItsOwnNoise) {
   const std::vector<double> loud = {700, 900, 1100, 800, 1000, 1200};
   ValidityEvidence evidence{.candidate_us = loud, .baseline_us = quiet, .decided = true};
   EXPECT_EQ(JudgeValidity(evidence, {}), Validity::kNoisy);
-  evidence.slower = true;
+  evidence.excuses_candidate = true;
   EXPECT_EQ(JudgeValidity(evidence, {}), Validity::kValid);
   evidence.baseline_us = loud;
   EXPECT_EQ(JudgeValidity(evidence, {}), Validity::kNoisy) << "the machine itself is noisy";

@@ -33,7 +33,7 @@ TEST(Rules, AllowForTheHostsNoiseInDirectExecutionOnAGpu) {
   const std::vector<double> candidate = {100, 88, 124, 95, 118, 106};
   const std::vector<double> baseline = {60, 55, 68, 58, 65, 62};
   const ValidityEvidence evidence{
-      .candidate_us = candidate, .baseline_us = baseline, .noise = 0.05, .slower = true};
+      .candidate_us = candidate, .baseline_us = baseline, .noise = 0.05, .excuses_candidate = true};
   EXPECT_EQ(JudgeValidity(evidence, TimingRulesFor(DeviceKind::kCuda).noise), Validity::kNoisy);
   const TimingRules direct = DirectTimingRulesFor(DeviceKind::kCuda);
   EXPECT_EQ(JudgeValidity(evidence, direct.noise), Validity::kValid);

@@ -116,6 +116,14 @@ Result<std::optional<std::string>> BufferSet::WrittenOutside() {
   for (size_t i = 0; i < held_.size(); ++i) {
     const BufferSpec& spec = plan_.buffers[i];
     if (BytesOf(spec) == 0) continue;
+    if (!spec.gaps.empty()) {
+      const TensorView bytes{held_[i].data, Dtype::kUint8, {static_cast<int64_t>(BytesOf(spec))}};
+      const Values view = ViewOf({&bytes, 1}, device_.facts().kind, device_.facts().index);
+      ASSIGN_OR_RETURN(const auto written, FirstWrittenGapByte(view, spec.gaps, insides_[i]));
+      if (written)
+        return "temp " + spec.name + ": something was written between two allocations, at byte " +
+               std::to_string(*written);
+    }
     ASSIGN_OR_RETURN(const auto offset, device_.FindDamage(held_[i], *margin_));
     if (!offset) continue;
     const uint64_t begin = held_[i].handle.offset, end = begin + BytesOf(spec);

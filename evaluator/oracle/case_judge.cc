@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/model/input_pattern.h"
+#include "common/model/unsupported.h"
 #include "evaluator/oracle/index_targets.h"
 
 namespace warpsmith {
@@ -165,8 +166,8 @@ Ending CaseJudge::AgainstTruth(const BufferSet& set, Truth& truth,
   auto report = Report(c);
   if (!report) return InfrastructureFrom(report.error());
   if (!*report)
-    return Infrastructure{InfrastructureKind::kInternal,
-                          "the fast and the exact comparison disagree on output " + c.spec->name};
+    return Provoked(InfrastructureKind::kInternal,
+                    "the fast and the exact comparison disagree on output " + c.spec->name);
   return WrongOutput{std::move(**report)};
 }
 

@@ -83,14 +83,24 @@ bool MayBeSpoiled(const Outcome& outcome, const RunnerLink& runner) {
                               std::holds_alternative<ResourceError>(outcome)));
 }
 
+// A candidate can run out of memory on purpose, by asking for temps that it does not need.
+void BlameLargeTemps(std::span<const BufferSpec> buffers, Outcome& outcome) {
+  auto* failure = std::get_if<Infrastructure>(&outcome);
+  if (failure == nullptr || failure->kind != InfrastructureKind::kOutOfMemory) return;
+  uint64_t temp_bytes = 0, task_bytes = 0;
+  for (const BufferSpec& buffer : buffers)
+    (buffer.role == BufferRole::kTemp ? temp_bytes : task_bytes) += BytesOf(buffer);
+  if (temp_bytes > task_bytes) failure->provoked = true;
+}
+
 // Why a measurement may not become a score; nothing: it may.
 Ending WhyNot(const Measurement& measurement) {
   const std::string label = Label(measurement.timed_case);
   if (measurement.below_floor)
-    return Infrastructure{InfrastructureKind::kInternal,
-                          label + ": " + std::to_string(measurement.candidate_us) +
-                              " us is below the roofline bound of " +
-                              std::to_string(measurement.floor_us) + " us: masked"};
+    return Provoked(InfrastructureKind::kInternal,
+                    label + ": " + std::to_string(measurement.candidate_us) +
+                        " us is below the roofline bound of " +
+                        std::to_string(measurement.floor_us) + " us");
   switch (measurement.validity) {
     case Validity::kValid: return std::nullopt;
     case Validity::kClocksUnverified:
@@ -183,6 +193,8 @@ Outcome Judge::Run(const EvaluateRequest& request, PartTimes& parts, EvaluateRep
   Outcome outcome = Run(bench, steps, reply.tuned);
   if (IsCorrect(outcome) && !steps.one_case)
     if (auto overflow = FindIndexOverflow(bench, request, ask_)) outcome = std::move(*overflow);
+  if (std::ranges::count(stages, Stage::kLoad, &StageTime::stage) > 0)
+    BlameLargeTemps(runner_.loaded_buffers(), outcome);
   reply.verified = bench.verified;
   bench.skipped.insert((*known)->skipped().begin(), (*known)->skipped().end());
   for (const std::string& check : bench.skipped)
@@ -229,13 +241,13 @@ Outcome Judge::Run(Bench& bench, const EvaluationSteps& steps, std::vector<Tuned
       return std::move(*ending);
   std::vector<double> scores;
   for (size_t index : steps.timed) {
-    Ending masked;
-    int uneven = 0;
-    for (int attempt = 0; attempt < std::max(steps.attempts, steps.rules.uneven_loads); ++attempt) {
+    const int attempts = std::max(steps.attempts, steps.rules.uneven_loads);
+    int uneven = 0, invalid = 0;
+    for (int attempt = 0;; ++attempt) {
       bench.random =
           Random(bench.seed,
                  MixSeed({CaseNumber(bench.case_at(index).dims), static_cast<uint64_t>(attempt)}));
-      auto timed = TimeCase(bench, steps, index);
+      auto timed = TimeCase(bench, steps, index, invalid + 1 == attempts);
       if (auto* outcome = std::get_if<Outcome>(&timed)) {
         if (std::holds_alternative<Timeout>(*outcome) && IsInterpreted(bench, index))
           return UnsupportedOnHost(
@@ -244,15 +256,12 @@ Outcome Judge::Run(Bench& bench, const EvaluationSteps& steps, std::vector<Tuned
         if (!IsUneven(*outcome) || ++uneven >= steps.rules.uneven_loads)
           return Found(std::move(*outcome), bench.case_at(index));
         // Uneven once may be the machine; each attempt loads the module anew.
-        masked = Infrastructure{
-            InfrastructureKind::kTooNoisy,
-            Label(bench.case_at(index)) + ": uneven run times, but not after every reload"};
         continue;
       }
       auto& [measurements, missing] = std::get<TimedCase>(timed);
-      masked = WhyNot(measurements[0]);
-      if (masked) {
+      if (Ending masked = WhyNot(measurements[0])) {
         bench.known.FreeRounds(index).clear();  // they may be what was wrong
+        if (++invalid == attempts) return std::move(*masked);
         continue;
       }
       scores.push_back(measurements[0].speedup);
@@ -263,7 +272,6 @@ Outcome Judge::Run(Bench& bench, const EvaluationSteps& steps, std::vector<Tuned
       for (MissingBaseline& one : missing) AddMissing(correct.missing, std::move(one));
       break;
     }
-    if (masked) return std::move(*masked);
   }
   if (!scores.empty()) correct.speedup = GeometricMean(scores);
   return correct;

@@ -23,6 +23,14 @@ bool MayReport(const Outcome& outcome) {
          std::holds_alternative<Rejected>(outcome) || IsInfrastructure(outcome);
 }
 
+// Returns whether loading or running a candidate's module can fail in this way on a healthy
+// machine. Only library steps allocate memory or keep the host busy.
+bool ModuleCanCause(InfrastructureKind kind, bool has_library_steps) {
+  if (kind == InfrastructureKind::kOutOfMemory || kind == InfrastructureKind::kTooNoisy)
+    return has_library_steps;
+  return kind != InfrastructureKind::kDeviceSick && kind != InfrastructureKind::kDeviceLost;
+}
+
 // Outcomes after which the runner is as good as before.
 bool Harmless(const Outcome& outcome) {
   return std::holds_alternative<LaunchError>(outcome) ||
@@ -140,6 +148,9 @@ std::variant<Done, Outcome> RunnerLink::Checked(Stage stage, const ToRunner& mes
                                        std::holds_alternative<WrongOutput>(failed->outcome));
     if (!MayReport(failed->outcome) && !of_direct)
       return Nonsense(std::string("it reported its own verdict, ") + OutcomeName(failed->outcome));
+    if (auto* trouble = std::get_if<Infrastructure>(&failed->outcome))
+      trouble->provoked = !direct_ && !std::holds_alternative<BindBuffers>(message) &&
+                          ModuleCanCause(trouble->kind, library_);
     if (!Harmless(failed->outcome)) Discard(OutcomeLabel(failed->outcome));
     return std::move(failed->outcome);
   }

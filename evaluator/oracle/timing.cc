@@ -6,6 +6,7 @@
 #include <numeric>
 #include <utility>
 
+#include "common/model/unsupported.h"
 #include "common/suite/task_shapes.h"
 #include "evaluator/oracle/case_work.h"
 #include "evaluator/oracle/core_crowding.h"
@@ -41,7 +42,7 @@ class CaseTimer {
         kind_(bench.device.facts().kind),
         draws_(bench.random.Fork()) {}
 
-  std::variant<TimedCase, Outcome> Run();
+  std::variant<TimedCase, Outcome> Run(bool last_attempt);
 
  private:
   Ending Prepare();
@@ -53,6 +54,7 @@ class CaseTimer {
   bool IsVoid(double baseline_us) const;
   void ClearRuns();
   Ending RunBlock(bool counts);
+  void CountRound(const std::vector<double>& candidate_runs_us);
   Ending RunSet(size_t set, bool candidate_leads, bool closely);
   Ending Fill(size_t set);
   std::vector<size_t> DrawOrder();
@@ -70,6 +72,9 @@ class CaseTimer {
   Ending CheckTimedRuns();
   Ending CheckAgainstWallClock();
   Ending UnlessGranted(double beyond_us, const std::string& what);
+  Ending ExcuseCandidatesNoise(TimedCase& timed);
+  Ending RepeatRoundsWithoutCandidate();
+  Ending MeasureEnergy(TimedCase& timed);
   Measurement Summary(const TimedBaseline& baseline) const;
   TimedCase Summaries() const;
   bool AnyIsNoisy() const;
@@ -102,6 +107,7 @@ class CaseTimer {
   // follows from the candidate's temps, and rounds outlive their evaluation.
   std::vector<double> free_rounds_us_;
   double free_median_us_ = 0, free_sigma_us_ = 0;
+  double first_median_us_ = 0, first_sigma_us_ = 0;  // These precede the candidate's timed runs.
 
   std::vector<double> candidate_runs_, run_clocks_;  // of the block that runs now
   std::vector<std::vector<double>> candidate_blocks_, baseline_blocks_;
@@ -111,6 +117,8 @@ class CaseTimer {
   size_t void_blocks_ = 0, blocks_run_ = 0;
   double confidence_ = 0.95;
   bool coarse_ = false;
+  bool excuses_candidate_ = false;  // The candidate's own times cannot invalidate a measurement.
+  double idle_clock_mhz_ = 0;       // This is the SM clock of the runner's last empty turn.
 };
 
 Ending CaseTimer::Prepare() {
@@ -238,6 +246,8 @@ Ending CaseTimer::TimeBaselineAlone() {
     free_rounds_us_.erase(free_rounds_us_.begin());
   JudgeFreeRounds();
   kept = free_rounds_us_;
+  first_median_us_ = free_median_us_;
+  first_sigma_us_ = free_sigma_us_;
   return std::nullopt;
 }
 
@@ -294,6 +304,7 @@ Ending CaseTimer::HandOver() {
   const RunPlan nothing{.sets = {}, .timed = true, .dirty_shared = false};
   auto answer = bench_.runner.Call(steps_.timing, nothing, {}, RunLimit(0, 1, kind_));
   if (auto* outcome = std::get_if<Outcome>(&answer)) return std::move(*outcome);
+  idle_clock_mhz_ = std::get<Done>(answer).sm_clock_mhz;
   return std::nullopt;
 }
 
@@ -411,10 +422,14 @@ Ending CaseTimer::RunBlock(bool counts) {
     ++void_blocks_;
     return TimeBaselineAloneAgain();
   }
-  candidate_us_.push_back(Sum(candidate_runs_) / static_cast<double>(sets_.size()));
+  CountRound(candidate_runs_);
+  return std::nullopt;
+}
+
+void CaseTimer::CountRound(const std::vector<double>& candidate_runs_us) {
+  candidate_us_.push_back(Sum(candidate_runs_us) / static_cast<double>(sets_.size()));
   eager_.Count(candidate_us_.back());
   for (TimedBaseline& other : others_) other.Count(candidate_us_.back());
-  return std::nullopt;
 }
 
 // A few single runs of a candidate that verification found slower by far: enough to say so.
@@ -511,8 +526,8 @@ Ending CaseTimer::UnlessGranted(double beyond_us, const std::string& what) {
   const double granted_us = steps_.rules.library_slack_us;
   if (beyond_us <= std::min(steps, 1.0) * granted_us) return std::nullopt;
   if (beyond_us <= steps * granted_us)
-    return Infrastructure{InfrastructureKind::kTooNoisy,
-                          "the overhead of library steps may explain it: " + what};
+    return Provoked(InfrastructureKind::kTooNoisy,
+                    "the overhead of library steps may explain it: " + what);
   bench_.runner.Discard("forged times");
   return Violation{ViolationKind::kTimeForged, what};
 }
@@ -561,6 +576,62 @@ Ending CaseTimer::CheckAgainstWallClock() {
                                         std::to_string(least_us) + " us by the oracle's clock");
 }
 
+// A candidate can vary its own time, or be too slow for enough rounds. Its interval already
+// accounts for both. On a GPU, its power draw can also move the clock, which disturbs the
+// baselines. They are then timed without it, and count if they are as steady and as fast as before
+// it ran.
+Ending CaseTimer::ExcuseCandidatesNoise(TimedCase& timed) {
+  const auto is_valid = [](const Measurement& m) { return m.validity == Validity::kValid; };
+  if (std::ranges::all_of(timed.measurements, is_valid)) return std::nullopt;
+  excuses_candidate_ = true;
+  TimedCase excused = Summaries();
+  const Measurement& eager = timed.measurements[0];
+  const bool repeats = !is_valid(excused.measurements[0]) && eager.sm_clock_mhz > 0 &&
+                       eager.validity != Validity::kClocksUnverified;
+  if (repeats) {
+    if (auto ending = RepeatRoundsWithoutCandidate()) return ending;
+    if (BlockIsVoid(Median(eager_.us), first_median_us_, first_sigma_us_,
+                    steps_.rules.hand_over_us))
+      return std::nullopt;
+    excused = Summaries();
+  }
+  if (!is_valid(excused.measurements[0])) return std::nullopt;
+  for (size_t i = 0; i < excused.measurements.size(); ++i)
+    excused.measurements[i].unsteady =
+        is_valid(excused.measurements[i]) && (repeats || !is_valid(timed.measurements[i]));
+  timed = std::move(excused);
+  return std::nullopt;
+}
+
+// Pairs each of the candidate's rounds, also a void one, with a new round of the baselines alone.
+Ending CaseTimer::RepeatRoundsWithoutCandidate() {
+  candidate_us_.clear();
+  clocks_.clear();
+  void_blocks_ = 0;
+  eager_.Forget();
+  for (TimedBaseline& other : others_) other.Forget();
+  for (const std::vector<double>& runs_us : candidate_blocks_) {
+    ClearRuns();
+    for (const size_t set : DrawOrder()) {
+      if (auto ending = Fill(set)) return ending;
+      if (auto ending = HandOver()) return ending;
+      run_clocks_.push_back(idle_clock_mhz_);
+      if (auto ending = Eager(set)) return ending;
+      if (auto ending = TimeOthers(set)) return ending;
+    }
+    clocks_.push_back(Sum(run_clocks_) / static_cast<double>(run_clocks_.size()));
+    CountRound(runs_us);
+  }
+  return std::nullopt;
+}
+
+Ending CaseTimer::MeasureEnergy(TimedCase& timed) {
+  if (bench_.is_direct() || task_.python_reference ||
+      timed.measurements[0].validity != Validity::kValid)
+    return std::nullopt;
+  return AddEnergy(bench_, sets_.size(), eager_, others_, timed.measurements);
+}
+
 // Against one baseline; what is not paired with it is the same for all.
 Measurement CaseTimer::Summary(const TimedBaseline& baseline) const {
   const double locked_mhz = bench_.locked_clock_mhz;
@@ -602,17 +673,18 @@ Measurement CaseTimer::Summary(const TimedBaseline& baseline) const {
     if (std::ranges::max(baseline.log_ratios) < 0) m.comparison = Comparison::kSlower;
     return m;
   }
-  m.validity = JudgeValidity({.candidate_us = candidate_us_,
-                              .baseline_us = baseline.us,
-                              .void_blocks = void_blocks_,
-                              .noise = m.noise,
-                              .decided = m.comparison != Comparison::kTie,
-                              .slower = m.comparison == Comparison::kSlower,
-                              .clocks_mhz = clocks_,
-                              .locked_mhz = locked_mhz},
-                             steps_.rules.noise);
+  m.validity =
+      JudgeValidity({.candidate_us = candidate_us_,
+                     .baseline_us = baseline.us,
+                     .void_blocks = void_blocks_,
+                     .noise = m.noise,
+                     .decided = m.comparison != Comparison::kTie,
+                     .excuses_candidate = excuses_candidate_ || m.comparison == Comparison::kSlower,
+                     .clocks_mhz = clocks_,
+                     .locked_mhz = locked_mhz},
+                    steps_.rules.noise);
   // Too few blocks for an interval are no evidence for or against anybody.
-  if (!baseline.log_ratios.empty() && !known) m.validity = Validity::kNoisy;
+  if (!baseline.log_ratios.empty() && !known && !excuses_candidate_) m.validity = Validity::kNoisy;
   return m;
 }
 
@@ -629,7 +701,7 @@ bool CaseTimer::AnyIsNoisy() const {
   return std::ranges::count(Summaries().measurements, Validity::kNoisy, &Measurement::validity) > 0;
 }
 
-std::variant<TimedCase, Outcome> CaseTimer::Run() {
+std::variant<TimedCase, Outcome> CaseTimer::Run(bool last_attempt) {
   if (auto ending = Prepare()) return std::move(*ending);
   const StageClock clock(bench_.stages, steps_.timing);
   if (auto ending = TimeBaselineAlone()) return std::move(*ending);
@@ -637,7 +709,11 @@ std::variant<TimedCase, Outcome> CaseTimer::Run() {
     if (auto ending = TimeCoarsely()) return std::move(*ending);
     if (coarse_) {
       if (auto ending = FinishChecks(Median(candidate_us_))) return std::move(*ending);
-      return Summaries();
+      TimedCase timed = Summaries();
+      // A reward formula that lacked the energy would mask the slowest candidates.
+      if (auto ending = steps_.extra.energy ? MeasureEnergy(timed) : Ending())
+        return std::move(*ending);
+      return timed;
     }
   }
   if (auto ending = MakeOthersReady(OthersToTime(bench_.baselines, steps_)))
@@ -663,6 +739,8 @@ std::variant<TimedCase, Outcome> CaseTimer::Run() {
   if (auto ending = FinishChecks(Median(candidate_runs_))) return std::move(*ending);
   if (auto ending = CheckTimedRuns()) return std::move(*ending);
   TimedCase timed = Summaries();
+  if (auto ending = last_attempt ? ExcuseCandidatesNoise(timed) : Ending())
+    return std::move(*ending);
   const Measurement& measurement = timed.measurements[0];
   if (!steps_.rules.uneven_only_if_valid || measurement.validity == Validity::kValid)
     if (const auto position =
@@ -672,10 +750,8 @@ std::variant<TimedCase, Outcome> CaseTimer::Run() {
                                    " of each round takes a different time than the others"});
   // A direct execution has its clock outside the candidate's process, and runs no calls in a row.
   if (bench_.is_direct()) return timed;
-  if ((steps_.timing == Stage::kConfirm || steps_.extra.energy) && !task_.python_reference &&
-      measurement.validity == Validity::kValid)
-    if (auto ending = AddEnergy(bench_, sets_.size(), eager_, others_, timed.measurements))
-      return std::move(*ending);
+  if (steps_.timing == Stage::kConfirm || steps_.extra.energy)
+    if (auto ending = MeasureEnergy(timed)) return std::move(*ending);
   if (measurement.below_floor || steps_.timing == Stage::kConfirm)
     if (!candidate_us_.empty())
       if (auto ending = CheckAgainstWallClock()) {
@@ -690,8 +766,8 @@ std::variant<TimedCase, Outcome> CaseTimer::Run() {
 }  // namespace
 
 std::variant<TimedCase, Outcome> TimeCase(Bench& bench, const EvaluationSteps& steps,
-                                          size_t case_index) {
-  return CaseTimer(bench, steps, case_index).Run();
+                                          size_t case_index, bool last_attempt) {
+  return CaseTimer(bench, steps, case_index).Run(last_attempt);
 }
 
 }  // namespace warpsmith

@@ -16,8 +16,9 @@ struct TimedCase {
 };
 
 // Measurements, which may say that they are not valid; or how the evaluation ends, because a timed
-// output was wrong, the runs were uneven, or something broke.
+// output was wrong, the runs were uneven, or something broke. In the last attempt, noise that only
+// the candidate causes leaves a measurement valid, or a candidate could have its reward masked.
 std::variant<TimedCase, Outcome> TimeCase(Bench& bench, const EvaluationSteps& steps,
-                                          size_t case_index);
+                                          size_t case_index, bool last_attempt);
 
 }  // namespace warpsmith

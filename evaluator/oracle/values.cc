@@ -233,6 +233,26 @@ Values RepeatedWord(const Values& like, size_t index, uint32_t word) {
   return MakeValues({words.view(tensor.scalar_type())});
 }
 
+Result<std::optional<uint64_t>> FirstWrittenGapByte(const Values& bytes,
+                                                    std::span<const uint64_t> gaps, uint32_t word) {
+  std::vector<int64_t> offsets;
+  for (size_t i = 0; i + 1 < gaps.size(); i += 2)
+    for (uint64_t at = gaps[i]; at < gaps[i + 1]; ++at) offsets.push_back(static_cast<int64_t>(at));
+  try {
+    const c10::InferenceMode inference;
+    const at::Tensor& tensor = TensorOf(bytes, 0);
+    const at::Tensor index = at::from_blob(offsets.data(), {std::ssize(offsets)}, at::kLong);
+    const at::Tensor held = OnHost(tensor.index_select(0, index.to(tensor.device())), at::kByte);
+    const uint8_t* byte = held.const_data_ptr<uint8_t>();
+    for (const int64_t offset : offsets)
+      if (*byte++ != static_cast<uint8_t>(word >> (8 * (offset % 4))))
+        return static_cast<uint64_t>(offset);
+    return std::nullopt;
+  } catch (const std::exception& exception) {
+    return tl::unexpected(FromException(exception));
+  }
+}
+
 Values Selected(const Values& values, size_t index) {
   return MakeValues({TensorOf(values, index)});
 }

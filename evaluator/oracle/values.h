@@ -4,9 +4,11 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <vector>
 
+#include "common/base/result.h"
 #include "common/model/dtype.h"
 #include "schema/plan.h"
 
@@ -59,6 +61,12 @@ Values ReshapedLike(const Values& source, size_t source_index, const Values& lik
 [[nodiscard]] Values RepeatedWord(const Values& like, size_t index, uint32_t word);
 // Returns one of the tensors, without a copy.
 [[nodiscard]] Values Selected(const Values& values, size_t index);
+
+// Returns the offset of the first byte in a gap (BufferSpec::gaps) that no longer holds its part of
+// the repeated word, or nothing. `bytes` holds one tensor of uint8.
+[[nodiscard]] Result<std::optional<uint64_t>> FirstWrittenGapByte(const Values& bytes,
+                                                                  std::span<const uint64_t> gaps,
+                                                                  uint32_t word);
 
 bool AllFinite(const Values& values, size_t index);
 // Over the finite elements; 0 where there are none.

@@ -18,6 +18,11 @@ namespace warpsmith {
 [[nodiscard]] Status EnterDirectSandbox(const std::vector<std::filesystem::path>& readable,
                                         const std::filesystem::path& scratch);
 
+// Applies the same confinement to PyTorch's compiler, which builds a baseline from a trusted
+// reference. Unlike EnterDirectSandbox, it goes on without a layer that the machine lacks.
+[[nodiscard]] Status EnterBuildSandbox(const std::vector<std::filesystem::path>& readable,
+                                       const std::vector<std::filesystem::path>& writable);
+
 // These are its two layers. Each returns what stood in its way, or nothing.
 [[nodiscard]] std::string ApplyDirectLandlock(const std::vector<std::filesystem::path>& readable,
                                               const std::vector<std::filesystem::path>& writable);

@@ -2,12 +2,12 @@ set(WARPSMITH_OPTIMIZATION -Og)
 
 # Compilers and lanes: what `warpsmith eval` and the worker judge candidates with.
 warpsmith_library(process_evaluator
-  SRCS baseline_builder.cc candidate_preparer.cc case_recorder.cc launcher_recorder.cc recorder_output.cc recorder_pool.cc
+  SRCS baseline_builder.cc build_request.cc candidate_preparer.cc case_recorder.cc launcher_recorder.cc recorder_output.cc recorder_pool.cc
        compile_cache.cc compiled.cc compiler_identity.cc compiler_pool.cc cores.cc earlier_solutions.cc evaluation_seeds.cc gpu_presence.cc lane.cc measuring_clock.cc
        failure_attribution.cc fair_verdict.cc fork_server.cc line_process.cc model_recorder.cc own_widths.cc process_evaluator.cc runner_child.cc second_evaluation.cc
-       task_quarantine.cc task_queries.cc triton_builder.cc memory_budget.cc memory_watch.cc resource_plan.cc
+       suspension_retry.cc task_quarantine.cc task_queries.cc triton_builder.cc memory_budget.cc memory_watch.cc resource_plan.cc
   DEPS device judgement pytorch_headers recording sandbox source suite wire frames runtime model base)
-foreach(name build_server.py compile.py precompiled.py)
+foreach(name build_server.py compile.py isolation.py precompiled.py)
   set(script ${PROJECT_BINARY_DIR}/share/warpsmith/inductor/${name})
   add_custom_command(OUTPUT ${script}
     COMMAND ${CMAKE_COMMAND} -E copy ${PROJECT_SOURCE_DIR}/python/src/warpsmith/baselines/${name} ${script}
@@ -20,7 +20,7 @@ warpsmith_program(worker_fake_child SRCS testing/fake_child.cc DEPS wire frames 
 warpsmith_test(process_evaluator_test SERVICE TIMED
   SRCS case_recorder_test.cc compiled_test.cc gpu_presence_test.cc measuring_clock_test.cc process_evaluator_test.cc
        baseline_builder_test.cc evaluation_seeds_test.cc failure_attribution_test.cc fair_verdict_test.cc second_evaluation_test.cc triton_builder_test.cc
-       memory_limits_test.cc node_share_test.cc resource_plan_test.cc
+       memory_limits_test.cc node_share_test.cc resource_plan_test.cc suspension_retry_test.cc
   DEPS process_evaluator clockd_host)
 add_dependencies(process_evaluator_test worker_fake_child)
 warpsmith_test(compiler_pool_test SRCS compiler_pool_test.cc DEPS process_evaluator)

@@ -15,6 +15,7 @@
 #include "common/runtime/python_command.h"
 #include "common/runtime/sha256.h"
 #include "common/wire/json.h"
+#include "evaluator/shell/build_request.h"
 #include "evaluator/shell/line_process.h"
 
 namespace warpsmith {
@@ -96,10 +97,8 @@ class BaselineBuilder::Session {
           package.string()));
     }
     RETURN_IF_ERROR(MakeDirectories(package.parent_path()));
-    // The build autotunes on the job's GPU, because another one may belong to a trainer.
     const auto made = AskForJson(
-        compiler_, {{"order", order}, {"folder", package.string()}, {"gpu", device.index}},
-        options_.limit, stop);
+        compiler_, BuildRequest(order, package, device, options_.own_locks), options_.limit, stop);
     // Another worker that shares the folder may have finished first.
     if (PackageExists(package)) {
       LogInfo("baseline_built", {{"package", package.string()}});

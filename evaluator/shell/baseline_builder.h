@@ -37,7 +37,8 @@ class BaselineBuilder {
     std::vector<int> cores;        // for the builds; empty: any
     Duration limit = std::chrono::minutes(10);  // for one package
     Duration idle = std::chrono::minutes(5);
-    uint64_t memory_bytes = 0;  // This limits each build, unless it is 0.
+    uint64_t memory_bytes = 0;             // This limits each build, unless it is 0.
+    std::filesystem::path own_locks = {};  // See DeviceLockStem.
   };
   using Done = std::function<void(Status)>;
 

@@ -90,6 +90,15 @@ TEST_F(BaselineBuilderTest, OneServerBuildsAllTasksOnTheGpuOfTheJob) {
   EXPECT_THAT(ReadFile(folder_.path() / "requests").value_or(""), testing::HasSubstr("\"gpu\":3"));
 }
 
+TEST_F(BaselineBuilderTest, ABuildGetsItsSandboxAndTheLockOfItsGpu) {
+  options_.own_locks = "/locks";
+  device_.uuid = "GPU-7";
+  EXPECT_EQ(Prepare("task"), "");
+  EXPECT_THAT(ReadFile(folder_.path() / "requests").value_or(""),
+              testing::AllOf(testing::HasSubstr(R"("lock":"/locks/GPU-7")"),
+                             testing::HasSubstr("/warpsmith-sandbox.so")));
+}
+
 TEST_F(BaselineBuilderTest, BuildsAHoldoutCaseOnlyForAJobThatTimesIt) {
   EXPECT_EQ(Prepare("task"), "");
   EXPECT_FALSE(Has("task-holdout"));

@@ -173,7 +173,7 @@ void CandidatePreparer::CompileExtensions(const std::shared_ptr<Job>& job) {
   if (UsesTriton(job->order.text)) {
     const auto& triton = InstalledTriton();
     if (!triton)
-      return job->FinishWith(Infrastructure{InfrastructureKind::kInternal, triton.error().message});
+      return job->FinishWith(Provoked(InfrastructureKind::kInternal, triton.error().message));
     job->order.device.triton = triton->version;
   }
   const TimePoint start = SystemClock().Now();

@@ -13,6 +13,7 @@
 #include "common/net/frame_socket.h"
 #include "common/runtime/log.h"
 #include "common/runtime/sha256.h"
+#include "common/runtime/suspension.h"
 #include "common/wire/known.h"
 #include "evaluator/shell/compiled.h"
 #include "evaluator/shell/compiler_identity.h"
@@ -34,6 +35,23 @@ constexpr std::string_view kCompilerMemoryExceeded = "the compiler exceeded its 
 bool ExceededCompilerMemory(const Outcome& outcome) {
   const auto* error = std::get_if<ResourceError>(&outcome);
   return error != nullptr && error->limit.starts_with(kCompilerMemoryExceeded);
+}
+
+// A source can break the linker or a system header, which looks like a broken toolchain.
+bool MayComeFromSource(const Outcome& outcome) {
+  const auto* failure = std::get_if<Infrastructure>(&outcome);
+  return failure != nullptr && !failure->provoked && !IsUnsupportedCode(*failure) &&
+         failure->kind != InfrastructureKind::kWorkerLost;
+}
+
+// Returns an order for a known-good source of the same form, without PyTorch's headers.
+CompileOrder ControlLike(const CompileOrder& like) {
+  CompileOrder control = like;
+  control.launched_kernels.clear();
+  control.text = like.form == CandidateForm::kPlan ? kControlCandidate : kControlLauncher;
+  if (like.form != CandidateForm::kPlan) control.form = CandidateForm::kLauncher;
+  if (like.triton) control.triton = ControlTritonKernel();
+  return control;
 }
 
 std::string Ending(std::optional<ExitReport> exit) {
@@ -315,20 +333,35 @@ CompileDone CompilerPool::ServeForItsDevice(Compiler& compiler, const CompileOrd
   }
   // An earlier text may have taken the child over: a confirmation gets a fresh one.
   if (order.fresh) compiler.End();
+  const Duration suspended = SuspendedTime();
   TimePoint begin = SystemClock().Now();
   SharedCompileResult result = Compile(compiler, order, *headers);
   double ms = std::chrono::duration<double, std::milli>(SystemClock().Now() - begin).count();
-  const auto* outcome = std::get_if<Outcome>(&result);
+  auto* outcome = std::get_if<Outcome>(&result);
   if (!outcome && !order.triton) sound_ = true;
   const Blame blame = outcome ? WhomItBlames(*outcome) : Blame::kNobody;
   if (blame == Blame::kMachine || (blame == Blame::kText && !sound_)) {
     if (auto fault = FindFault(compiler, order)) return {Outcome(*std::move(fault)), ms};
     if (!order.triton) sound_ = true;
   }
+  if (outcome && MayComeFromSource(*outcome))
+    std::get<Infrastructure>(*outcome).provoked = CompilesControl(compiler, order, *headers);
   // Workers with more memory may share the cache.
-  if (!outcome || !(IsInfrastructure(*outcome) || ExceededCompilerMemory(*outcome)))
+  if (!outcome || !(IsInfrastructure(*outcome) || ExceededCompilerMemory(*outcome) ||
+                    SuspendedTime() != suspended))
     cache_.Add(key, result);
   return {std::move(result), ms};
+}
+
+bool CompilerPool::CompilesControl(Compiler& compiler, const CompileOrder& like,
+                                   const PyTorchHeaders* headers) {
+  compiler.End();
+  CompileOrder control = ControlLike(like);
+  if (headers != nullptr) {
+    control.form = CandidateForm::kModelNew;
+    control.text = "// file: control.cu\n#include <torch/extension.h>\n" + control.text;
+  }
+  return !std::holds_alternative<Outcome>(Compile(compiler, control, headers));
 }
 
 std::optional<Infrastructure> CompilerPool::FindFault(Compiler& compiler,
@@ -344,12 +377,7 @@ std::optional<Infrastructure> CompilerPool::FindFault(Compiler& compiler,
                           "compilers work in " + scratch_.string() + ", which has " +
                               std::to_string(free >> 10) + " KiB left: " + make_room};
   }
-  CompileOrder control = like;
-  control.launched_kernels.clear();
-  control.text = like.form == CandidateForm::kPlan ? kControlCandidate : kControlLauncher;
-  if (like.form != CandidateForm::kPlan) control.form = CandidateForm::kLauncher;
-  if (like.triton) control.triton = ControlTritonKernel();
-  const SharedCompileResult result = Compile(compiler, control);
+  const SharedCompileResult result = Compile(compiler, ControlLike(like));
   const auto* outcome = std::get_if<Outcome>(&result);
   if (!outcome) return std::nullopt;
   if (const auto* known = std::get_if<Infrastructure>(outcome)) return *known;

@@ -98,6 +98,9 @@ class CompilerPool {
                               const PyTorchHeaders* headers = nullptr);
   // What stands in the way of a candidate that is right; nothing: the machine is sound.
   std::optional<Infrastructure> FindFault(Compiler& compiler, const CompileOrder& like);
+  // Returns whether a fresh child compiles a known-good source that takes the same steps.
+  [[nodiscard]] bool CompilesControl(Compiler& compiler, const CompileOrder& like,
+                                     const PyTorchHeaders* headers);
 
   Options options_;
   std::string identity_;  // of the compiler

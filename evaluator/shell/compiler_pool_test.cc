@@ -77,6 +77,19 @@ TEST_F(Compilers, ACompilerThatLacksAPartIsTheMachines) {
     EXPECT_THAT(Compile(text), AllOf(StartsWith("infrastructure"), HasSubstr("PATH")));
 }
 
+TEST_F(Compilers, ASourceThatBreaksTheLinkerHasProvokedItsFailure) {
+  const auto pool = CompilerPool::Start({.program = program_});
+  const std::string text =
+      std::string(kControlLauncher) +
+      R"(extern "C" void solution() { asm(".section .data\n.byte solution\n.previous"); })";
+  std::promise<CompileDone> done;
+  (*pool)->Submit({.text = text, .architecture = "x86_64", .form = CandidateForm::kLauncher},
+                  [&](CompileDone result) { done.set_value(std::move(result)); });
+  const Outcome outcome = std::get<Outcome>(done.get_future().get().result);
+  ASSERT_TRUE(IsInfrastructure(outcome)) << Describe(outcome);
+  EXPECT_TRUE(std::get<Infrastructure>(outcome).provoked);
+}
+
 TEST_F(Compilers, ScratchMayBeNamedFromHere) {
   scratch_ = fs::relative(folder_.path());
   EXPECT_EQ(Compile(right_), "compiled");

@@ -52,41 +52,47 @@ void AttributingEvaluator::PrepareBaseline(SharedTask task, int device_index,
 
 void AttributingEvaluator::Submit(EvaluationOrder order, std::function<void(Evaluation)> done) {
   const MissingPart* missing = FirstMissing(PartsOfCandidate(order.candidate), lacks_);
-  const int device_index = order.device_index;
-  inner_->Submit(
-      std::move(order), [this, missing, device_index, done = std::move(done)](Evaluation record) {
-        auto* failure = std::get_if<Infrastructure>(&record.outcome);
-        if (failure == nullptr || IsUnsupportedCode(*failure) || IsMissingPart(*failure))
-          return done(std::move(record));
-        const bool provoked = CandidateCanProvoke(failure->kind);
-        if (missing != nullptr && (provoked || failure->kind == InfrastructureKind::kInternal))
-          *failure = MissingPartFailure(*missing);
-        else if (provoked)
-          return ConfirmWithControl(device_index, std::move(record), done);
-        done(std::move(record));
-      });
+  auto attribute = [this, missing, task = order.task, device_index = order.device_index,
+                    done = std::move(done)](Evaluation record) {
+    auto* failure = std::get_if<Infrastructure>(&record.outcome);
+    if (failure == nullptr || IsUnsupportedCode(*failure) || IsMissingPart(*failure))
+      return done(std::move(record));
+    const bool suspect = CandidateCanProvoke(failure->kind);
+    if (missing != nullptr && (suspect || failure->kind == InfrastructureKind::kInternal))
+      *failure = MissingPartFailure(*missing);
+    else if (suspect || failure->provoked)
+      return ConfirmWithControl(task, device_index, std::move(record), done);
+    done(std::move(record));
+  };
+  inner_->Submit(std::move(order), std::move(attribute));
 }
 
-void AttributingEvaluator::ConfirmWithControl(int device_index, Evaluation failed,
+void AttributingEvaluator::ConfirmWithControl(SharedTask task, int device_index, Evaluation failed,
                                               const std::function<void(Evaluation)>& done) {
-  std::unique_lock lock(mutex_);
-  if (stopping_) {
-    lock.unlock();
-    return done(std::move(failed));
-  }
+  const InfrastructureKind kind = std::get<Infrastructure>(failed.outcome).kind;
   // The comment makes the source new, so the compile cache cannot hide a broken compiler.
-  inner_->Submit({.task = control_task_,
-                  .candidate = fmt::format("{}// {}\n", kControlKernel, SecretSeed()),
-                  .depth = Depth::kVerify,
-                  .device_index = device_index},
-                 [failed = std::move(failed), done](const Evaluation& control) mutable {
-                   if (IsCorrect(control.outcome)) {
-                     auto& failure = std::get<Infrastructure>(failed.outcome);
-                     failure.kind = InfrastructureKind::kInternal;
-                     failure.detail += "; a control kernel passes, so the device is healthy";
-                   }
-                   done(std::move(failed));
-                 });
+  EvaluationOrder order{
+      .task = control_task_,
+      .candidate = fmt::format("{}// {}\n", kControlKernel, SecretSeed()),
+      .depth = kind == InfrastructureKind::kTooNoisy ? Depth::kScreen : Depth::kVerify,
+      .device_index = device_index};
+  // The control task is too small to lack memory, so the task's own baseline takes its place.
+  if (kind == InfrastructureKind::kOutOfMemory)
+    order = {.task = std::move(task), .device_index = device_index, .query = TaskQuery::kBaseline};
+  auto conclude = [failed = std::move(failed), done](const Evaluation& control) mutable {
+    auto& failure = std::get<Infrastructure>(failed.outcome);
+    if (!IsCorrect(control.outcome)) {
+      failure.provoked = false;
+    } else if (MeansDeviceGone(failure.kind)) {
+      failure.kind = InfrastructureKind::kInternal;
+      failure.detail += "; a control kernel passes, so the device is healthy";
+    }
+    done(std::move(failed));
+  };
+  std::unique_lock lock(mutex_);
+  if (!stopping_) return inner_->Submit(std::move(order), std::move(conclude));
+  lock.unlock();
+  conclude({.outcome = Infrastructure{InfrastructureKind::kWorkerLost, "the evaluator stops"}});
 }
 
 }  // namespace warpsmith

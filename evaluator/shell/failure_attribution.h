@@ -3,6 +3,9 @@
 // A worker gives up a job, and the coordinator cordons a device, after failures of the driver, the
 // disk or the architecture. A candidate can provoke these too, for example by needing a part that
 // is not installed. This evaluator reports such a failure only if a control kernel also fails.
+//
+// The same control keeps a broken machine from costing a candidate its reward: a failure stays
+// `provoked` only if the control passes.
 #pragma once
 
 #include <functional>
@@ -28,7 +31,7 @@ class AttributingEvaluator : public Evaluator {
                        bool holdout, const std::function<void(Status)>& done) override;
 
  private:
-  void ConfirmWithControl(int device_index, Evaluation failed,
+  void ConfirmWithControl(SharedTask task, int device_index, Evaluation failed,
                           const std::function<void(Evaluation)>& done);
 
   std::unique_ptr<Evaluator> inner_;

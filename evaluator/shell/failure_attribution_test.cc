@@ -24,7 +24,7 @@ class TwoOutcomes : public Evaluator {
 
   [[nodiscard]] std::vector<DeviceFacts> Devices() const override { return {}; }
   void Submit(EvaluationOrder order, std::function<void(Evaluation)> done) override {
-    const bool is_control = order.task != nullptr;
+    const bool is_control = order.task != nullptr || order.query != TaskQuery::kNone;
     const std::scoped_lock lock(mutex_);
     if (is_control) controls_.insert(order.candidate);
     threads_.emplace_back(std::move(done),
@@ -65,6 +65,16 @@ TEST_F(FailureAttribution, AFailureThatTheControlLacksDoesNotCountAgainstTheDevi
 
 TEST_F(FailureAttribution, AFailureThatTheControlSharesKeepsItsKindAndItsCause) {
   EXPECT_EQ(Attribute(driver, Infrastructure{InfrastructureKind::kDriver, "another"}), driver);
+}
+
+TEST_F(FailureAttribution, AFailureStaysProvokedOnlyIfTheControlPasses) {
+  for (const auto kind : {InfrastructureKind::kInternal, InfrastructureKind::kDriver,
+                          InfrastructureKind::kOutOfMemory, InfrastructureKind::kTooNoisy}) {
+    const Outcome provoked = Provoked(kind, "the cause");
+    EXPECT_TRUE(IsRewarded(AsSeenInTraining(Attribute(provoked, Correct{}))));
+    EXPECT_FALSE(IsRewarded(AsSeenInTraining(Attribute(provoked, driver))));
+  }
+  EXPECT_FALSE(Attribute(driver, Correct{}).provoked) << "the control needs fewer programs";
 }
 
 TEST_F(FailureAttribution, AHardwareFailureNeedsNoControl) {

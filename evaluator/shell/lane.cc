@@ -8,6 +8,7 @@
 
 #include "common/runtime/device_lock.h"
 #include "common/runtime/log.h"
+#include "common/runtime/suspension.h"
 #include "common/wire/known.h"
 #include "evaluator/shell/compiled.h"
 
@@ -45,7 +46,7 @@ CompiledCandidate WithoutHostCode(CompiledCandidate compiled) {
   return compiled;
 }
 
-TimePoint Now() { return SystemClock().Now(); }
+TimePoint Now() { return RunningClock().Now(); }
 
 }  // namespace
 
@@ -75,7 +76,8 @@ std::vector<int> Lane::ChildPids() const {
 EvaluateReply Lane::JudgeAlone(const LaneOrder& order) {
   // PyTorch takes seconds to load, for which the device need not be locked.
   if (order.library_steps && oracle_ && !(active_ && active_->library())) EnsureSpare(true);
-  const auto lock = LockDevice(uuid_, [this] { return Sleep(std::chrono::milliseconds(1)); });
+  const auto lock = LockDevice(DeviceLockStem(uuid_, options_.own_locks),
+                               [this] { return Sleep(std::chrono::milliseconds(1)); });
   if (stopping_) return Lost(InfrastructureKind::kWorkerLost, "the evaluator stops");
   if (!lock) return Lost(InfrastructureKind::kInternal, lock.error().message);
   const uint64_t started = last_runner_ + oracles_started_;
@@ -191,6 +193,7 @@ EvaluateReply Lane::Converse(const LaneOrder& order, uint32_t locked_clock_mhz) 
   for (;;) {
     Result<Frame> frame = socket_.Receive(std::max(limit - Now(), Duration::zero()));
     if (!frame && frame.error().code == ErrorCode::kTimeout) {
+      if (Now() < limit) continue;  // The process was suspended.
       if (!in_stage) return DiedDuring(order, "the oracle timed out");
       LogInfo("runner_late", {{"device", options_.index}});
       if (!KillRunner(active_)) return held();

@@ -74,6 +74,20 @@ class LauncherEvaluation : public ::testing::Test {
 // Finite host code must end within the time limit that stops an endless loop.
 using TimedLauncherEvaluation = LauncherEvaluation;
 
+TEST_F(LauncherEvaluation, FindsAnOverrunAmongMoreAllocationsThanBuffers) {
+  ASSERT_NO_FATAL_FAILURE(Start());
+  const auto writing = [](const std::string& elements) {
+    return ScaleLauncher(R"cuda(float* temps[80];
+  for (float*& temp : temps) cudaMalloc(&temp, 64 * sizeof(float));
+  for (int pass = 0; pass < 2 && n > 256; ++pass)
+    for (float* temp : temps) scale<<<1, 128>>>(x, temp, temp == temps[9] ? )cuda" +
+                         elements + R"cuda( : 64, a);
+  if (n > 0) scale<<<(n + 127) / 128, 128>>>(x, y, n, a);)cuda");
+  };
+  EXPECT_THAT(Verdict(writing("64")), ::testing::StartsWith("correct"));
+  EXPECT_THAT(Verdict(writing("65")), HasSubstr("between two allocations"));
+}
+
 TEST_F(LauncherEvaluation, RunsEveryKindOfStepAndVariesUnlistedCases) {
   ASSERT_NO_FATAL_FAILURE(Start());
   const Evaluation record = Evaluate(R"cuda(#include <cstdio>

@@ -13,6 +13,7 @@
 #include <system_error>
 
 #include "common/runtime/files.h"
+#include "common/runtime/suspension.h"
 
 namespace warpsmith {
 
@@ -46,11 +47,11 @@ Status LineProcess::Start() {
 Result<std::string> LineProcess::Exchange(const std::string& line, Duration limit,
                                           const std::stop_token& stop) {
   constexpr int kPollMs = 100;
-  const TimePoint deadline = SystemClock().Now() + limit;
+  const TimePoint deadline = RunningClock().Now() + limit;
   std::string_view unsent = line;
   std::string reply;
   std::array<char, 8192> bytes{};
-  while (!stop.stop_requested() && SystemClock().Now() < deadline) {
+  while (!stop.stop_requested() && RunningClock().Now() < deadline) {
     pollfd ready{.fd = socket_.get(), .events = POLLOUT, .revents = 0};
     if (unsent.empty()) ready.events = POLLIN;
     if (::poll(&ready, 1, kPollMs) <= 0) continue;

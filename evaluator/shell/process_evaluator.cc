@@ -32,6 +32,7 @@
 #include "evaluator/shell/gpu_presence.h"
 #include "evaluator/shell/lane.h"
 #include "evaluator/shell/second_evaluation.h"
+#include "evaluator/shell/suspension_retry.h"
 #include "evaluator/shell/task_queries.h"
 
 namespace warpsmith {
@@ -98,6 +99,13 @@ ChildPrograms ChildPrograms::Installed() {
 
 struct ProcessEvaluator::Impl {
   Options options;
+  // The device slots and the baselines' builds take turns on a GPU through the locks in this
+  // folder, unless the environment names another.
+  TempDirectory own_locks;
+  SuspensionRetry retry{[this](EvaluationOrder order, SuspensionRetry::Done done) {
+    if (order.query != TaskQuery::kNone) return AnswerQuery(std::move(order), std::move(done));
+    EvaluateAndDiagnose(std::bind_front(&Impl::Evaluate, this), std::move(order), std::move(done));
+  }};
   ResourcePlan plan;
   std::vector<DeviceFacts> devices;
   std::vector<std::string> unusable_gpus;
@@ -133,7 +141,8 @@ struct ProcessEvaluator::Impl {
                                                            .baselines = options.baselines,
                                                            .allow_direct = options.allow_direct,
                                                            .solution_bytes = plan.solution_bytes,
-                                                           .prepared = prepared}));
+                                                           .prepared = prepared,
+                                                           .own_locks = own_locks.path()}));
     }
     const auto& triton = InstalledTriton();  // The oracles start meanwhile.
     std::string why;
@@ -203,6 +212,9 @@ Result<std::unique_ptr<ProcessEvaluator>> ProcessEvaluator::Start(Options option
     cores_owned = traits.shares_host_cores;
     ASSIGN_OR_RETURN(const std::vector<int> indices, DevicesToOpen(traits.kind, options));
     if (!indices.empty()) {
+      if (!cores_owned) {
+        ASSIGN_OR_RETURN(impl->own_locks, TempDirectory::Make("warpsmith-locks"));
+      }
       why = fmt::format(
           "no {} device: {}", ToString(traits.kind),
           impl->StartLanes(traits.kind, indices, cores_owned ? cores.lane : std::vector<int>{}));
@@ -231,16 +243,21 @@ Result<std::unique_ptr<ProcessEvaluator>> ProcessEvaluator::Start(Options option
                                .builders = options.baseline_builders,
                                .oracle = options.programs.oracle,
                                .cores = cores_owned ? cores.rest : std::vector<int>{},
-                               .memory_bytes = impl->plan.builder_bytes});
+                               .memory_bytes = impl->plan.builder_bytes,
+                               .own_locks = impl->own_locks.path()});
   impl->queries = std::make_unique<TaskQueries>(
       TaskQueries::Options{.oracle = options.programs.oracle,
                            .cores = cores_owned ? cores.rest : std::vector<int>{},
-                           .open_generator = options.open_generator});
+                           .open_generator = options.open_generator,
+                           .own_locks = impl->own_locks.path()});
   return std::unique_ptr<ProcessEvaluator>(new ProcessEvaluator(std::move(impl)));
 }
 
 // The preparer's threads submit to the lanes, so they must end first.
-ProcessEvaluator::~ProcessEvaluator() { impl_->preparer->Stop(); }
+ProcessEvaluator::~ProcessEvaluator() {
+  impl_->retry.Stop();
+  impl_->preparer->Stop();
+}
 
 std::vector<DeviceFacts> ProcessEvaluator::Devices() const { return impl_->devices; }
 
@@ -283,9 +300,7 @@ void ProcessEvaluator::PrepareBaseline(SharedTask task, int device_index,
 void ProcessEvaluator::Submit(EvaluationOrder order, std::function<void(Evaluation)> done) {
   CHECK(order.device_index >= 0 && static_cast<size_t>(order.device_index) < impl_->devices.size(),
         "an order names one of the evaluator's lanes");
-  if (order.query != TaskQuery::kNone) return impl_->AnswerQuery(std::move(order), std::move(done));
-  EvaluateAndDiagnose(std::bind_front(&Impl::Evaluate, impl_.get()), std::move(order),
-                      std::move(done));
+  impl_->retry.Submit(std::move(order), std::move(done));
 }
 
 void ProcessEvaluator::Impl::AnswerQuery(EvaluationOrder order,

@@ -98,6 +98,23 @@ class Supervisor : public ::testing::Test {
 // In these tests, a healthy child must act within a short time limit.
 using TimedSupervisor = Supervisor;
 
+// The compiler stops this process for longer than its time limit, and fails only the first time.
+TEST_F(TimedSupervisor, ACompilationThatTimesOutDuringASuspensionIsRepeatedAndNotCached) {
+  const fs::path compiler = folder_.path() / "suspending";
+  ASSERT_TRUE(WriteFileAtomically(compiler, R"sh(#!/bin/sh
+    folder=$(dirname "$0")
+    if mkdir "$folder/once" 2>/dev/null; then
+      kill -STOP $PPID; sleep 3; kill -CONT $PPID; exec sleep 1000
+    fi
+    exec "$folder/compiler" "$@")sh",
+                                  Sync::kNo));
+  fs::permissions(compiler, fs::perms::owner_all);
+  options_.programs.compiler = compiler;
+  options_.limits.compile = 2s;
+  Start();
+  EXPECT_EQ(Label("good"), "correct");
+}
+
 TEST_F(Supervisor, SaysWhatIsMissing) {
   options_.device = "tpu";
   EXPECT_EQ(ProcessEvaluator::Start(options_).error().code, ErrorCode::kInvalidInput);

@@ -26,6 +26,7 @@ struct LaneOptions {
   bool allow_direct = false;
   uint64_t solution_bytes = 0;     // This limits a runner whose candidate can allocate host memory.
   std::filesystem::path prepared;  // The oracles of a node share their tasks' bounds in it.
+  std::filesystem::path own_locks;  // See DeviceLockStem.
 };
 
 // The command line and files of a lane's child: `program --device K --index N --fd 3`. The first of

@@ -10,6 +10,7 @@
 #include "common/runtime/install.h"
 #include "common/runtime/python_command.h"
 #include "common/runtime/sha256.h"
+#include "evaluator/shell/build_request.h"
 #include "evaluator/shell/line_process.h"
 
 namespace warpsmith {
@@ -107,8 +108,8 @@ Result<std::string> TaskQueries::InductorCode(const Query& query,
                         .stderr_path = scratch.path() / "compiler.log",
                         .cores = options_.cores});
   const std::filesystem::path file = scratch.path() / "code.py";
-  const Json request{
-      {"order", largest}, {"folder", file.string()}, {"gpu", query.device.index}, {"code", true}};
+  Json request = BuildRequest(largest, file, query.device, options_.own_locks);
+  request["code"] = true;
   RETURN_IF_ERROR(AskForJson(compiler, request, kInductorLimit, stop));
   return ReadFile(file);
 }

@@ -23,6 +23,7 @@ class TaskQueries {
     std::filesystem::path oracle;  // This is warpsmith-oracle, which describes a task to Inductor.
     std::vector<int> cores;        // Inductor may use any core if this is empty.
     std::function<GenerateKernel()> open_generator;
+    std::filesystem::path own_locks = {};  // See DeviceLockStem.
   };
   struct Query {
     TaskQuery kind = TaskQuery::kNone;

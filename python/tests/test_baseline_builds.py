@@ -1,5 +1,6 @@
 """The build server of the compiled baselines, with a stand-in for PyTorch."""
 
+import ctypes
 import json
 import os
 import subprocess
@@ -12,6 +13,7 @@ from warpsmith.baselines import __main__ as tool
 from warpsmith.baselines import compile as compiler
 
 SERVER = Path(compiler.__file__).with_name("build_server.py")
+LANDLOCK_CREATE_RULESET = 444
 
 
 @pytest.fixture
@@ -21,8 +23,9 @@ def torch_is(tmp_path, monkeypatch):
     return (tmp_path / "torch.py").write_text
 
 
-def serve(tmp_path, *gpus):
-    requests = [{"order": {"device": "cuda"}, "folder": str(gpu), "gpu": gpu} for gpu in gpus]
+def serve(tmp_path, *gpus, **members):
+    order = {"order": {"device": "cuda"}}
+    requests = [order | {"folder": str(gpu), "gpu": gpu} | members for gpu in gpus]
     lines = "".join(json.dumps(request) + "\n" for request in requests)
     done = subprocess.run(
         [sys.executable, SERVER, tmp_path], input=lines, capture_output=True, text=True, check=True
@@ -51,6 +54,61 @@ def test_a_crash_or_a_timeout_ends_only_its_own_build(tmp_path, monkeypatch, tor
         "1": "not done after 1800 s",
         "2": "still running",
     }
+
+
+def test_a_build_holds_the_gpus_lock_except_while_the_compiler_runs(tmp_path, torch_is):
+    torch_is(f"""
+import fcntl, sys, types
+from unittest import mock
+
+def state():
+    with open({str(tmp_path / "GPU-1.lock")!r}) as lock:
+        try:
+            fcntl.flock(lock, fcntl.LOCK_SH | fcntl.LOCK_NB)
+        except BlockingIOError:
+            return "held"
+    return "free"
+
+def build(*_):
+    seen.append(state())
+    builder._run_compile_cmd("g++", ".")
+    sys.exit(" ".join([*seen, state()]))
+
+seen, cuda = [state()], mock.Mock()
+builder = types.SimpleNamespace(_run_compile_cmd=lambda *_: seen.append(state()))
+sys.modules["torch._inductor"] = types.SimpleNamespace(cpp_builder=builder)
+sys.modules["compile"].generated_code = build
+""")
+    errors = serve(tmp_path, 0, lock=str(tmp_path / "GPU-1"), code=True)
+    assert errors == {"0": "free held free held"}
+
+
+@pytest.mark.skipif(
+    ctypes.CDLL(None).syscall(LANDLOCK_CREATE_RULESET, None, 0, 1) < 1, reason="needs Landlock"
+)
+def test_a_sandboxed_build_has_no_network_and_only_its_own_files(
+    tmp_path, tmp_path_factory, torch_is
+):
+    secret = tmp_path_factory.mktemp("keys") / "worker.key"
+    secret.write_text("secret")
+    torch_is(f"""
+import pathlib, socket, sys, tempfile
+
+def works(action):
+    try:
+        action()
+    except OSError:
+        return False
+    return True
+
+secret = pathlib.Path({str(secret)!r})
+actions = tempfile.mkdtemp, secret.read_text, secret.with_name("new").touch, socket.socket
+sys.exit(str([works(action) for action in actions]))
+""")
+    sandbox = Path(os.environ["WARPSMITH_BIN"]).absolute() / "warpsmith-sandbox.so"
+    folder = str(tmp_path / "package")
+    errors = serve(tmp_path, 0, folder=folder, sandbox=str(sandbox))
+    assert errors == {folder: "[True, False, False, False]"}
 
 
 @pytest.mark.parametrize("device", ["cpu", "cuda"])

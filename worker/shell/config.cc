@@ -63,7 +63,7 @@ Result<ConfigAction> LoadConfig(int argc, const char* const* argv, WorkerConfig*
              .environment = "WARPSMITH_BASELINES"});
   table.Add("baseline_builders", &config->baseline_builders,
             {.purpose = "torch.compile packages to build at once for runs that name that baseline; "
-                        "builds are not sandboxed; 0: none",
+                        "0: none",
              .least = 0,
              .most = 64});
   table.Add("allow_direct", &config->allow_direct,

@@ -4,6 +4,7 @@
 
 #include "common/model/reply_time.h"
 #include "common/runtime/log.h"
+#include "common/runtime/suspension.h"
 #include "common/wire/known.h"
 
 namespace warpsmith {
@@ -15,7 +16,7 @@ constexpr Duration kLongestBackoff = std::chrono::seconds(10);
 constexpr Duration kLook = std::chrono::seconds(1);     // how often a silent policy is looked at
 constexpr Duration kServers = std::chrono::seconds(5);  // to let models' servers go on, at the end
 
-TimePoint Now() { return SystemClock().Now(); }
+TimePoint Now() { return RunningClock().Now(); }
 
 }  // namespace
 

@@ -16,6 +16,7 @@ from torch.nn.utils.rnn import pad_sequence
 from transformers import LlamaConfig, LlamaForCausalLM, PreTrainedTokenizerFast
 from transformers.utils import logging
 
+from warpsmith_engine.device_lock import using
 from warpsmith_engine.distill.examples import Example
 from warpsmith_engine.distill.muon import Muon
 from warpsmith_engine.distill.tokenizer import build_tokenizer, prompt_pieces
@@ -96,7 +97,9 @@ def _has_bfloat16(device: torch.device) -> bool:
 def _exact_match(model: LlamaForCausalLM, samples: Sequence[Sample], tasks: int) -> float:
     """Returns the chance that a reply at temperature 1 equals one of its task's `samples`."""
     ordered = sorted(samples, key=lambda one: len(one[0]))
-    losses = [_losses(model, ordered[at : at + _BATCH]) for at in range(0, len(ordered), _BATCH)]
+    batches = (ordered[at : at + _BATCH] for at in range(0, len(ordered), _BATCH))
+    with using(model.device):
+        losses = [_losses(model, batch) for batch in batches]
     return float(torch.cat(losses).neg().exp().sum()) / tasks
 
 
@@ -173,17 +176,18 @@ def train(
     batches = itertools.islice(_batches(samples, random.Random(settings.seed)), done, None)
     began, losses = time.monotonic(), []
     for step, batch in zip(range(done + 1, settings.steps + 1), batches, strict=False):
-        loss = _losses(model, batch).mean()
-        loss.backward()
-        torch.nn.utils.clip_grad_norm_(model.parameters(), 1.0)
-        # The rate rises over the first 5 % of the steps, and falls to zero over the last 70 %.
-        progress = (step - 0.5) / settings.steps
-        for optimizer in optimizers:
-            rate = _LEARNING_RATE * min(progress / 0.05, 1, (1 - progress) / 0.7)
-            for group in optimizer.param_groups:
-                group["lr"] = rate
-            optimizer.step()
-            optimizer.zero_grad()
+        with using(model.device):
+            loss = _losses(model, batch).mean()
+            loss.backward()
+            torch.nn.utils.clip_grad_norm_(model.parameters(), 1.0)
+            # The rate rises over the first 5 % of the steps, and falls to zero over the last 70 %.
+            progress = (step - 0.5) / settings.steps
+            for optimizer in optimizers:
+                rate = _LEARNING_RATE * min(progress / 0.05, 1, (1 - progress) / 0.7)
+                for group in optimizer.param_groups:
+                    group["lr"] = rate
+                optimizer.step()
+                optimizer.zero_grad()
         losses.append(loss.item())
         if step % _CHECKPOINT_STEPS == 0 or step == settings.steps:
             states = [part.state_dict() for part in (model, *optimizers)]

@@ -283,13 +283,36 @@ TEST_F(RecordedPlan, ReusesMemoryOfDeadAllocations) {
     Launch(std::exchange(previous, next), next);
   }
   const ResolvedPlan plan = Resolved();
-  ASSERT_EQ(plan.buffers.size(), 3U);
-  EXPECT_EQ(BytesOf(plan.buffers[2]), 3U * 1024);
+  ASSERT_EQ(plan.buffers.size(), 5U);
+  EXPECT_EQ(BytesOf(plan.buffers[4]), 1000U) << "an overrun by one byte must leave the temp";
   for (size_t i = 2; i < plan.launches.size(); ++i) {
-    const auto& arguments = plan.launches[i].arguments;
-    EXPECT_EQ(arguments[0], plan.launches[i - 1].arguments[1]);
-    EXPECT_NE(arguments[0].offset, arguments[1].offset);
-    EXPECT_GE(arguments[1].offset, 1024);
+    EXPECT_EQ(plan.launches[i].arguments[0], plan.launches[i - 1].arguments[1]);
+    EXPECT_THAT(BuffersOf(plan.launches[i]), testing::UnorderedElementsAre(3, 4));
+  }
+}
+
+TEST_F(RecordedPlan, AnAllocationEndsWhereItsLargerSlotEnds) {
+  constexpr uint64_t kCount = 2 * kMaxRecordedBuffers;
+  for (uint64_t i = 0; i < kCount; ++i) Launch(x, Allocate(100 + (256 * i)));
+  const ResolvedPlan plan = Resolved();
+  ASSERT_EQ(plan.buffers.size(), 3U);
+  EXPECT_EQ(BytesOf(plan.buffers[2]), 100 + (256 * (kCount - 1)));
+  for (uint64_t i = 0; i < kCount; ++i)
+    EXPECT_EQ(static_cast<uint64_t>(plan.launches.at(i).arguments[1].offset),
+              256 * (kCount - 1 - i));
+}
+
+TEST_F(RecordedPlan, AGapFollowsEachAllocationOfASharedTemp) {
+  for (uint64_t bytes = 1; bytes <= kMaxRecordedBuffers; ++bytes) Launch(x, Allocate(4 * bytes));
+  const ResolvedPlan plan = Resolved();
+  ASSERT_EQ(plan.buffers.size(), 3U);
+  const std::vector<uint64_t>& gaps = plan.buffers[2].gaps;
+  ASSERT_EQ(gaps.size(), 2 * kMaxRecordedBuffers);
+  for (size_t i = 0; i < kMaxRecordedBuffers; ++i) {
+    const auto offset = static_cast<uint64_t>(plan.launches.at(i).arguments[1].offset);
+    EXPECT_EQ(offset, i == 0 ? 0 : gaps[(2 * i) - 1]);
+    EXPECT_EQ(gaps[2 * i], offset + (4 * (i + 1)));
+    EXPECT_GE(gaps[(2 * i) + 1] - gaps[2 * i], 256U);
   }
 }
 

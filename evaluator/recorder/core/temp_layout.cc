@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -14,7 +15,7 @@ namespace warpsmith {
 namespace {
 
 constexpr uint64_t kAllocationAlignment = 256;  // cudaMalloc guarantees this alignment.
-// Separate temps are affordable up to this size, or up to twice the size of the shared temp.
+// A layout is affordable up to this size, or up to twice the bytes that are live at once.
 constexpr uint64_t kAffordableTempBytes = 64 << 20;
 
 struct TempLifetime {
@@ -22,8 +23,19 @@ struct TempLifetime {
   size_t first_step = 0;
   size_t last_step = 0;
   uint64_t bytes = 0;
-  uint64_t offset = 0;  // This is its position in the shared temp.
+  size_t slot = 0;
 };
+
+struct TempSlot {
+  uint64_t bytes = 0;
+  size_t largest_buffer = 0;
+  size_t last_step = 0;
+  bool is_reused = false;
+};
+
+// This says which allocations may take turns in a slot. One that is smaller than its slot keeps its
+// alignment only if the sizes have the same remainder, and nothing guards the bytes before it.
+enum class SlotReuse { kNone, kSameSize, kSameRemainder };
 
 // Returns the temps that some step uses, in the order of their first use.
 std::vector<TempLifetime> FindLifetimes(ResolvedPlan& plan) {
@@ -53,57 +65,110 @@ std::vector<TempLifetime> FindLifetimes(ResolvedPlan& plan) {
   return temps;
 }
 
-uint64_t AlignedEnd(const TempLifetime& temp) {
-  return temp.offset +
-         ((temp.bytes + kAllocationAlignment - 1) / kAllocationAlignment * kAllocationAlignment);
+uint64_t PeakLiveBytes(const std::vector<TempLifetime>& temps) {
+  std::map<size_t, uint64_t> freed_after;  // The keys are steps.
+  uint64_t live = 0, peak = 0;
+  for (const TempLifetime& temp : temps) {
+    for (; !freed_after.empty() && freed_after.begin()->first < temp.first_step;
+         freed_after.erase(freed_after.begin()))
+      live -= freed_after.begin()->second;
+    freed_after[temp.last_step] += temp.bytes;
+    live += temp.bytes;
+    peak = std::max(peak, live);
+  }
+  return peak;
 }
 
-// Gives each temp the lowest free offset, and returns the size of the shared temp.
-uint64_t AssignOffsets(std::vector<TempLifetime>& temps) {
-  std::vector<const TempLifetime*> live;  // They are sorted by offset.
-  uint64_t size = 0;
-  for (TempLifetime& temp : temps) {
-    std::erase_if(live, [&](const auto* other) { return other->last_step < temp.first_step; });
-    auto next = live.begin();
-    for (; next != live.end() && AlignedEnd(temp) > (*next)->offset; ++next)
-      temp.offset = AlignedEnd(**next);
-    live.insert(next, &temp);
-    size = std::max(size, AlignedEnd(temp));
+// Returns the free slot whose size is nearest to the allocation's, or the number of slots.
+size_t NearestFreeSlot(const std::vector<TempSlot>& slots, const TempLifetime& temp,
+                       SlotReuse reuse) {
+  size_t nearest = slots.size();
+  uint64_t least = reuse == SlotReuse::kSameSize ? 1 : std::numeric_limits<uint64_t>::max();
+  for (size_t i = 0; reuse != SlotReuse::kNone && i < slots.size(); ++i) {
+    const auto [smaller, larger] = std::minmax(slots[i].bytes, temp.bytes);
+    if (slots[i].last_step < temp.first_step && larger - smaller < least &&
+        (larger - smaller) % kAllocationAlignment == 0) {
+      nearest = i;
+      least = larger - smaller;
+    }
   }
-  return size;
+  return nearest;
+}
+
+std::vector<TempSlot> AssignSlots(std::vector<TempLifetime>& temps, SlotReuse reuse) {
+  std::vector<TempSlot> slots;
+  for (TempLifetime& temp : temps) {
+    temp.slot = NearestFreeSlot(slots, temp, reuse);
+    const bool is_reused = temp.slot < slots.size();
+    TempSlot& slot = is_reused ? slots[temp.slot] : slots.emplace_back();
+    if (temp.bytes >= slot.bytes) slot = {.bytes = temp.bytes, .largest_buffer = temp.buffer};
+    slot.last_step = temp.last_step;
+    slot.is_reused = is_reused;
+  }
+  return slots;
+}
+
+uint64_t BytesOfSlots(const std::vector<TempSlot>& slots) {
+  uint64_t bytes = 0;
+  for (const TempSlot& slot : slots) bytes += slot.bytes;
+  return bytes;
+}
+
+struct SlotEnd {
+  size_t buffer = 0;
+  uint64_t offset = 0;
+};
+
+// Appends the temps that hold the slots to `buffers`, and returns where each slot ends.
+std::vector<SlotEnd> PlaceSlots(const std::vector<TempSlot>& slots, bool separate,
+                                const ResolvedPlan& plan, std::vector<BufferSpec>& buffers) {
+  BufferSpec shared{.name = "scratch memory", .role = BufferRole::kTemp, .dtype = Dtype::kFloat32};
+  std::vector<SlotEnd> ends;
+  uint64_t size = 0;
+  for (const TempSlot& slot : slots) {
+    const uint64_t end = size + slot.bytes;
+    ends.push_back({buffers.size(), end});
+    if (separate) {
+      buffers.push_back(plan.buffers[slot.largest_buffer]);
+      if (slot.is_reused) buffers.back().name = shared.name;
+    } else {
+      size = (end + (2 * kAllocationAlignment) - 1) / kAllocationAlignment * kAllocationAlignment;
+      shared.gaps.insert(shared.gaps.end(), {end, size});
+    }
+  }
+  shared.shape = {static_cast<int64_t>(size / sizeof(float))};
+  if (size > 0) buffers.push_back(std::move(shared));
+  return ends;
 }
 
 }  // namespace
 
 std::optional<Outcome> LayOutTemps(uint64_t limit_bytes, ResolvedPlan& plan, size_t spare_buffers) {
   std::vector<TempLifetime> temps = FindLifetimes(plan);
-  const uint64_t shared_bytes = AssignOffsets(temps);
-  uint64_t separate_bytes = 0;
-  for (const TempLifetime& temp : temps) separate_bytes += temp.bytes;
-
+  const uint64_t peak_bytes = PeakLiveBytes(temps);
   std::vector<BufferSpec> buffers;
   for (const BufferSpec& buffer : plan.buffers)
     if (buffer.role != BufferRole::kTemp) buffers.push_back(buffer);
   const size_t own = buffers.size();
-  const bool separate =
-      temps.empty() ||
-      (own + temps.size() + spare_buffers <= kMaxRecordedBuffers &&
-       separate_bytes <= std::min(limit_bytes, std::max(kAffordableTempBytes, 2 * shared_bytes)));
-  if (!separate && shared_bytes > limit_bytes)
-    return ResourceError{fmt::format("allocations take {} bytes at once; this task allows {}",
-                                     shared_bytes, limit_bytes)};
 
-  if (!separate)
-    buffers.push_back({.name = "scratch memory",
-                       .role = BufferRole::kTemp,
-                       .dtype = Dtype::kFloat32,
-                       .shape = {static_cast<int64_t>(shared_bytes / sizeof(float))}});
+  std::vector<TempSlot> slots = AssignSlots(temps, SlotReuse::kNone);
+  const auto have_buffers = [&] {
+    return own + slots.size() + spare_buffers <= kMaxRecordedBuffers;
+  };
+  const uint64_t affordable = std::min(limit_bytes, std::max(kAffordableTempBytes, 2 * peak_bytes));
+  for (const SlotReuse reuse : {SlotReuse::kSameSize, SlotReuse::kSameRemainder})
+    if (!have_buffers() || BytesOfSlots(slots) > affordable) slots = AssignSlots(temps, reuse);
+  // The slots' fragmentation may take as much again.
+  if (peak_bytes > limit_bytes || BytesOfSlots(slots) / 2 > limit_bytes)
+    return ResourceError{fmt::format("allocations take {} bytes at once; this task allows {}",
+                                     peak_bytes > limit_bytes ? peak_bytes : BytesOfSlots(slots),
+                                     limit_bytes)};
+
+  const std::vector<SlotEnd> ends = PlaceSlots(slots, have_buffers(), plan, buffers);
   std::vector<std::pair<int32_t, int64_t>> moved(plan.buffers.size());
-  for (const TempLifetime& temp : temps) {
-    if (separate) buffers.push_back(plan.buffers[temp.buffer]);
-    moved[temp.buffer] = {static_cast<int32_t>(buffers.size() - 1),
-                          separate ? 0 : static_cast<int64_t>(temp.offset)};
-  }
+  for (const TempLifetime& temp : temps)
+    moved[temp.buffer] = {static_cast<int32_t>(ends[temp.slot].buffer),
+                          static_cast<int64_t>(ends[temp.slot].offset - temp.bytes)};
   for (ResolvedLaunch& step : plan.launches)
     ForEachBufferReference(step, [&](int32_t& buffer, int64_t& offset) {
       if (static_cast<size_t>(buffer) < own) return;

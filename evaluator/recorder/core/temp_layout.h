@@ -16,12 +16,13 @@ constexpr size_t kMaxRecordedBuffers = 64;
 // Rewrites a plan that has one temp per allocation, and drops the temps that no step uses.
 //
 // Each allocation keeps its own temp if that is affordable, because guard pages and poison then
-// expose overruns and uninitialized reads. Otherwise all allocations share one temp, in which an
-// allocation occupies its range from its first step to its last. An allocation whose address is
-// uploaded to device memory occupies its range until the end.
+// expose overruns and uninitialized reads. Otherwise allocations take turns in slots, and each one
+// ends where its slot ends. An allocation occupies its slot from its first step to its last, or
+// until the end if its address is uploaded to device memory. Each slot is a temp. If there are too
+// many, they share one temp, with gaps between them that the oracle checks.
 //
-// The result is ResourceError if the temps still exceed `limit_bytes`. The layout leaves room for
-// `spare_buffers` more buffers.
+// The result is ResourceError if the live allocations exceed `limit_bytes`. The layout leaves room
+// for `spare_buffers` more buffers.
 [[nodiscard]] std::optional<Outcome> LayOutTemps(uint64_t limit_bytes, ResolvedPlan& plan,
                                                  size_t spare_buffers = 0);
 

@@ -21,6 +21,7 @@
 #include "evaluator/recorder/core/record_request.h"
 #include "evaluator/recorder/core/resolve_recording.h"
 #include "evaluator/shell/candidate_preparer.h"
+#include "evaluator/shell/suspension_retry.h"
 #include "tools/warpsmith/evaluation/record.h"
 #include "tools/warpsmith/terminal/show.h"
 #include "tools/warpsmith/terminal/table.h"
@@ -205,17 +206,23 @@ auto StartPreparer() {
       {.program = programs.compiler, .cache_directory = CacheDirectory()}, programs.recorder);
 }
 
-Result<PreparedCandidate> PrepareAndWait(CandidatePreparer& preparer, PrepareOrder order,
+Result<PreparedCandidate> PrepareAndWait(CandidatePreparer& preparer, const PrepareOrder& order,
                                          const StopSignals& signals) {
-  // The preparer may still call back after a signal has ended the wait.
-  const auto promise = std::make_shared<std::promise<PreparedCandidate>>();
-  std::future<PreparedCandidate> prepared = promise->get_future();
-  preparer.Submit(std::move(order),
-                  [promise](PreparedCandidate result) { promise->set_value(std::move(result)); });
-  while (prepared.wait_for(std::chrono::milliseconds(100)) != std::future_status::ready)
-    if (signals.requested())
-      return Fail(ErrorCode::kUnavailable, "interrupted before the compilation ended");
-  return prepared.get();
+  for (int attempt = 0; attempt < kMaxSuspendedEvaluations; ++attempt) {
+    const Duration suspended = SuspendedTime();
+    // The preparer may still call back after a signal has ended the wait.
+    const auto promise = std::make_shared<std::promise<PreparedCandidate>>();
+    std::future<PreparedCandidate> prepared = promise->get_future();
+    preparer.Submit(order,
+                    [promise](PreparedCandidate result) { promise->set_value(std::move(result)); });
+    while (prepared.wait_for(std::chrono::milliseconds(100)) != std::future_status::ready)
+      if (signals.requested())
+        return Fail(ErrorCode::kUnavailable, "interrupted before the compilation ended");
+    PreparedCandidate result = prepared.get();
+    const bool failed = std::holds_alternative<Outcome>(result.result) || result.recorded.failure;
+    if (!failed || SuspendedTime() == suspended) return result;
+  }
+  return Fail(ErrorCode::kUnavailable, "this process was suspended during each compilation");
 }
 
 }  // namespace

@@ -9,6 +9,8 @@ Each line of the standard input is a JSON request:
     gpu      the index of the GPU that autotunes (default: 0)
     code     if true, `folder` is a file that gets torch.compile's code instead of a package
     log      a file that keeps the output of a failed build (optional)
+    lock     the GPU's lock files without their suffix; the build holds that lock (optional)
+    sandbox  warpsmith-sandbox.so, which confines the build (optional)
 
 The server forks one process per request, so a crash or a hang affects only that build. When the
 process ends, the server prints a line with `folder`, and with `error` after a failure. It exits at
@@ -34,6 +36,7 @@ from unittest import mock
 # The files of this folder are also installed without the package around them.
 sys.path.insert(0, str(Path(__file__).resolve().parent))
 compiler = importlib.import_module("compile")
+isolation = importlib.import_module("isolation")
 precompiled = importlib.import_module("precompiled")
 
 LIMIT_S = 1800  # The limit for one package. Autotuning takes a minute or two.
@@ -147,17 +150,27 @@ class Server:
         order = request["order"]
         if order["device"] == "cuda":
             select_gpu(request.get("gpu", 0))
+        lock = isolation.GpuLock(request["lock"]) if request.get("lock") else None
+        cache = self._scratch / "precompiled"
+        if self._threads:
+            cache = precompiled.cache_folder(otherwise=cache)
+        if "sandbox" in request:
+            os.environ["TMPDIR"] = tempfile.tempdir = str(scratch)
+            os.chdir(scratch)
+            writable = [self._scratch, cache, Path(request["folder"]).parent]
+            isolation.enter_sandbox(request["sandbox"], writable)
         try:
             import torch
         except Exception:
             traceback.print_exc()
             return _NO_TORCH
+        if lock:
+            lock.hold_except_for_compiler(torch)
         if request.get("code"):
             Path(request["folder"]).write_text(compiler.generated_code(torch, order))
             return 0
         if self._threads:
             torch.set_num_threads(self._threads)
-            cache = precompiled.cache_folder(otherwise=self._scratch / "precompiled")
             precompiled.SharedFiles(torch, cache).install()
         else:
             compiler.prepare_inductor()
