@@ -417,7 +417,8 @@ std::string EditFeedback(size_t number, std::string_view why) {
 }
 
 ParsedReply ParseEdits(std::string_view reply) {
-  return EditParser(WithoutReasoning(reply)).Parse();
+  const std::string answer = WithoutTokenBreaks(WithoutReasoning(reply));
+  return EditParser(answer).Parse();
 }
 
 }  // namespace warpsmith

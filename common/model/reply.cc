@@ -164,20 +164,94 @@ bool HasFenceOutsideComments(std::string_view text) {
   return !text.empty();
 }
 
+// Returns the length of a literal in single quotes that starts the text and ends on its line, or 0.
+size_t LengthOfSingleQuoted(std::string_view text) {
+  const size_t end = text.starts_with('\'') ? text.find_first_of("'\n", 1) : kNowhere;
+  return end != kNowhere && text[end] == '\'' ? end + 1 : 0;
+}
+
+// Overwrites the comments and string literals of `code` with spaces, in its copy at `copy`.
+void BlankCommentsAndStrings(std::string_view code, char* copy) {
+  for (size_t at = 0; at < code.size();) {
+    const std::string_view rest = code.substr(at);
+    size_t length = LengthOfCommentOrString(rest);
+    if (length == 0 && (rest.starts_with("/*") || rest.starts_with("R\"("))) return;  // unclosed
+    if (length == 0) length = LengthOfSingleQuoted(rest);
+    std::fill_n(copy + at, length, ' ');
+    at += std::max<size_t>(length, 1);
+  }
+}
+
+// Returns the length of the code at the start of `rest`, if the line before it opens a fenced block
+// or an edit. Reasoning may leave a fence unclosed, so a block that runs into the opening of
+// another is not code.
+std::optional<size_t> LengthOfCodeAfter(std::string_view line, std::string_view rest) {
+  if (line.starts_with("<<<<<")) return std::min(rest.find(">>>>>"), rest.size());
+  if (line.starts_with("*** Begin Patch")) return std::min(rest.find("*** End Patch"), rest.size());
+  const auto fence = OpeningFenceIn(line);
+  if (!fence) return std::nullopt;
+  const size_t end = rest.find(fence->marker);
+  if (end == kNowhere) return rest.size();
+  const size_t next = rest.find_first_not_of(fence->marker[0], end);
+  if (next != kNowhere && rest[next] >= 'a' && rest[next] <= 'z') return std::nullopt;
+  return std::min(next, rest.size());
+}
+
+// Returns the position after the last tag that closes reasoning, or 0 if there is none.
+size_t EndOfClosingTag(std::string_view text) {
+  size_t end = 0;
+  for (const auto& [open, close] : kReasoningTags)
+    if (const size_t at = text.rfind(close); at != kNowhere) end = std::max(end, at + close.size());
+  return end;
+}
+
+// Returns a copy of the reply in which the comments and string literals of its code are spaces.
+std::string WithBlankComments(std::string_view reply) {
+  std::string copy(reply);
+  const size_t last_fence = reply.rfind("```");
+  bool may_start_answer = true;
+  for (size_t at = 0; at < reply.size();) {
+    std::string_view rest = reply.substr(at);
+    if (may_start_answer && (last_fence == kNowhere || last_fence < at) && StartsAsSource(rest)) {
+      BlankCommentsAndStrings(rest, copy.data() + at);
+      break;
+    }
+    const std::string_view line = TakeLine(rest);
+    const size_t tag_end = EndOfClosingTag(line);
+    may_start_answer = tag_end > 0;
+    at = may_start_answer ? at + tag_end : reply.size() - rest.size();
+    if (const auto length = may_start_answer ? std::nullopt : LengthOfCodeAfter(line, rest)) {
+      BlankCommentsAndStrings(rest.substr(0, *length), copy.data() + at);
+      at += *length;
+    }
+  }
+  return copy;
+}
+
 }  // namespace
+
+std::string WithoutTokenBreaks(std::string_view text) {
+  std::string joined;
+  for (size_t at = text.find(kTokenBreak); at != kNowhere; at = text.find(kTokenBreak)) {
+    const bool is_break = at > 0 && Contains("<[]", text.substr(at - 1, 1));
+    joined += text.substr(0, is_break ? at : at + kTokenBreak.size());
+    text.remove_prefix(at + kTokenBreak.size());
+  }
+  return joined += text;
+}
 
 // A chat template may open the reasoning in the prompt, so a closing tag counts by itself.
 std::string_view WithoutReasoning(std::string_view reply) {
-  for (const auto& [open, close] : kReasoningTags) {
-    if (const size_t end = reply.rfind(close); end != kNowhere)
-      reply.remove_prefix(end + close.size());
-    reply = reply.substr(0, reply.find(open));
-  }
-  return reply;
+  const std::string blanked = WithBlankComments(reply);
+  const size_t first = EndOfClosingTag(blanked);
+  size_t end = reply.size();
+  for (const auto& [open, close] : kReasoningTags) end = std::min(end, blanked.find(open, first));
+  return reply.substr(first, end - first);
 }
 
 std::string CandidateIn(std::string_view reply) {
-  reply = WithoutReasoning(reply);
+  const std::string answer = WithoutTokenBreaks(WithoutReasoning(reply));
+  reply = answer;
   std::vector<std::string> blocks;
   for (std::string_view rest = reply; !rest.empty();) {
     const auto fence = OpeningFenceIn(TakeLine(rest));
@@ -207,7 +281,7 @@ std::string CandidateIn(std::string_view reply) {
 std::string SourceInArgument(std::string_view argument) {
   const bool is_source = argument.find("```") == kNowhere ? StartsAsSource(argument)
                                                           : !HasFenceOutsideComments(argument);
-  return is_source ? std::string(argument) : CandidateIn(argument);
+  return is_source ? WithoutTokenBreaks(argument) : CandidateIn(argument);
 }
 
 bool HasCandidate(std::string_view reply) {

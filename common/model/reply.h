@@ -7,7 +7,15 @@
 
 namespace warpsmith {
 
-// Returns the reply after its reasoning, and before reasoning that was cut off.
+// A prompt has this zero-width space after the first character of a text that spells a special
+// token (common/serving/core/special_tokens.h).
+constexpr std::string_view kTokenBreak = "\xE2\x80\x8B";
+
+// Returns the text without the token breaks that a model copied from its prompt.
+[[nodiscard]] std::string WithoutTokenBreaks(std::string_view text);
+
+// Returns the reply after its reasoning, and before reasoning that was cut off. A reasoning tag in
+// a comment or a string literal of the reply's code is text.
 [[nodiscard]] std::string_view WithoutReasoning(std::string_view reply);
 
 // Reasoning is dropped first, including reasoning that was cut off. Of the rest, this returns the

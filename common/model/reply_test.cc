@@ -73,6 +73,38 @@ TEST(CandidateIn, IgnoresADraftInReasoningThatWasCutOff) {
   EXPECT_EQ(CandidateIn("<thought>" + kKernel), "");
 }
 
+TEST(CandidateIn, TreatsAReasoningTagInACommentOrStringAsText) {
+  for (const std::string tag : {"<think>", "</think>", "[THINK]", "</thought>"})
+    for (const std::string& line : {"// as in " + tag + "\n", "/* as in\n" + tag + " */\n",
+                                    "auto s = \"" + tag + "\";\n", "s = '" + tag + "'\n"})
+      for (const std::string reasoning :
+           {"", "<think>\nA plan.\n</think>", "Is n // 2 even?</think>"}) {
+        const std::string kernel = kKernel + line;
+        for (const std::string& answer :
+             {"```cuda\n" + kernel + "```\nDone.", "Here:\n```\n" + kernel, kernel})
+          EXPECT_EQ(CandidateIn(reasoning + answer), kernel) << reasoning + answer;
+      }
+}
+
+TEST(WithoutReasoning, EndsReasoningThatLeavesAFenceUnclosed) {
+  const std::string answer = "\n```cuda\n" + kKernel + "```\n";
+  EXPECT_EQ(WithoutReasoning("<think>```cuda\nint x;  // no</think>" + answer), answer);
+  EXPECT_EQ(WithoutReasoning("<think>```cuda\nint x;\n</think>\n```\nb\n```"), "\n```\nb\n```");
+}
+
+TEST(WithoutReasoning, KeepsAnEditWhoseCommentHasATag) {
+  const std::string edit = "<<<<<<< SEARCH\n// <think>\n=======\n// </think>\n>>>>>>> REPLACE\n";
+  EXPECT_EQ(WithoutReasoning("<think>Hm.</think>" + edit), edit);
+}
+
+TEST(CandidateIn, RemovesTheTokenBreaksThatAModelCopies) {
+  const std::string gap(kTokenBreak);
+  const std::string copied = kKernel + "f<" + gap + "s>();  // a" + gap + "b\n";
+  const std::string meant = kKernel + "f<s>();  // a" + gap + "b\n";
+  EXPECT_EQ(CandidateIn("```cuda\n" + copied + "```"), meant);
+  EXPECT_EQ(SourceInArgument(copied), meant);
+}
+
 TEST(CandidateIn, ReturnsABareCandidateUnchanged) {
   for (const std::string& bare : {kKernel, "#include <cuda_fp16.h>\n// A copy.\n\n" + kKernel,
                                   kKernel + "// Not a ``` fence here.\n"})
@@ -122,6 +154,7 @@ TEST(CandidateIn, NeverReturnsReasoningOrMoreThanItWasGiven) {
       return text;
     };
     const std::string answer = noise();
+    if (answer.find("*/") != std::string::npos) continue;  // The tag could be in a comment.
     const std::string found = CandidateIn(noise() + "secret" + noise() + "</think>" + answer);
     ASSERT_EQ(found.find("secret"), std::string::npos) << "seed " << seed;
     ASSERT_LE(found.size(), answer.size() + 1) << "seed " << seed;
