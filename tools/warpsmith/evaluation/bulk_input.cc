@@ -24,6 +24,21 @@ constexpr size_t kMaxFileBytes = 16 << 20;  // a longer text is no candidate any
 constexpr auto kStuck = std::chrono::seconds(1);
 constexpr std::string_view kLineByteOrderMark = "\xEF\xBB\xBF";
 
+// Quotes the line from the place at which the parser stops.
+std::string DescribeInvalidJson(const std::string& line) {
+  constexpr size_t kQuotedBytes = 24;
+  try {
+    (void)ParseJsonOrThrow(line);
+  } catch (const Json::parse_error& error) {
+    if (error.byte > line.size()) return "not valid JSON: the line ends too early";
+    const size_t at = std::max<size_t>(error.byte, 1) - 1;
+    return fmt::format("not valid JSON at byte {}: {}", at + 1, line.substr(at, kQuotedBytes));
+  } catch (const Json::exception& error) {
+    return fmt::format("not valid JSON: {}", error.what());
+  }
+  return "the JSON nests too deeply";
+}
+
 bool IsCandidateFile(const fs::path& path) {
   return path.extension() == ".cu" || path.extension() == ".py";
 }
@@ -106,7 +121,9 @@ BulkItem BulkInput::ReadLine(const std::string& line) {
   else if (level != nullptr && number != nullptr)
     item.tasks = KernelBenchNames(level->get<uint64_t>(), number->get<uint64_t>());
   const Json *candidate = text("candidate"), *reply = text("reply");
-  if (item.tasks.empty() || (candidate == nullptr && reply == nullptr))
+  if (json.is_discarded())
+    item.problem = DescribeInvalidJson(line);
+  else if (item.tasks.empty() || (candidate == nullptr && reply == nullptr))
     item.problem =
         R"(not a line like {"task": "softmax_rows", "candidate": "..."}, or with "reply")";
   else if (candidate != nullptr)
