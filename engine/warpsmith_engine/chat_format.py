@@ -96,7 +96,7 @@ class ChatFormat:
         return [*self.encode(text), self._end_of_turn]
 
     def as_text(self, chat: Conversation) -> Conversation:
-        """Returns the conversation in a form whose spelled special tokens `encode` keeps as text."""
+        """Returns a conversation whose spelled special tokens `encode` keeps as text."""
         try:
             messages = [self._literal.hide_in_message(each) for each in chat.messages]
             return replace(chat, messages=messages, tools=self._literal.hide_in_tools(chat.tools))

@@ -1,8 +1,10 @@
 #include "evaluator/oracle/nan_propagation.h"
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <optional>
+#include <span>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -20,6 +22,14 @@ namespace {
 constexpr size_t kMaxNanInputs = 8;
 constexpr int64_t kMinNans = 2, kMaxNans = 1024, kMinNanDistance = 8;
 
+struct PlantedValue {
+  double value;
+  const char* name;
+  int64_t run;  // This many neighbors get the value, as under a mask, if the row is long enough.
+};
+constexpr std::array<PlantedValue, 3> kPlantedValues = {
+    {{NAN, "NaNs", 1}, {INFINITY, "infinities", 1}, {-INFINITY, "negative infinities", 16}}};
+
 // Returns the inputs that the task draws freely. Masks and constants never hold a NaN.
 std::vector<size_t> NanInputs(const Task& task, const ResolvedPlan& plan) {
   std::vector<size_t> inputs;
@@ -34,17 +44,21 @@ std::vector<size_t> NanInputs(const Task& task, const ResolvedPlan& plan) {
   return inputs;
 }
 
-// Writes about one NaN per row, so that a reduction meets it among numbers.
-Status PlantNans(const at::Tensor& input, Random& random) {
+// Writes about one run per row, so that a reduction meets the value among numbers.
+Status PlantValues(const at::Tensor& input, const PlantedValue& planted, Random& random) {
   const int64_t width = std::max(input.dim() > 0 ? input.size(-1) : 1, kMinNanDistance);
-  std::vector<int64_t> positions(
-      static_cast<size_t>(std::clamp(input.numel() / width, kMinNans, kMaxNans)));
-  for (int64_t& position : positions)
-    position = static_cast<int64_t>(random.Below(static_cast<uint64_t>(input.numel())));
+  const int64_t run = std::min(planted.run, width / 4);
+  std::vector<int64_t> positions;
+  for (int64_t left = std::clamp(input.numel() / width, kMinNans, kMaxNans); left > 0; --left) {
+    const auto drawn = static_cast<int64_t>(random.Below(static_cast<uint64_t>(input.numel())));
+    const int64_t first = drawn - (drawn % run);
+    for (int64_t i = first; i < std::min(first + run, input.numel()); ++i) positions.push_back(i);
+  }
   const c10::InferenceMode inference;
   try {
     const at::Tensor dense = input.contiguous();
-    dense.view({-1}).index_fill_(0, at::tensor(positions, at::kLong).to(input.device()), NAN);
+    dense.view({-1}).index_fill_(0, at::tensor(positions, at::kLong).to(input.device()),
+                                 planted.value);
     if (!dense.is_same(input)) input.copy_(dense);
     return {};
   } catch (const std::exception& exception) {
@@ -52,18 +66,27 @@ Status PlantNans(const at::Tensor& input, Random& random) {
   }
 }
 
-// Returns a report of the elements that are NaN in both references but not in `got`, if there are
-// any.
-Result<std::optional<WrongOutputReport>> DroppedNans(const at::Tensor& exact,
-                                                     const at::Tensor& native,
-                                                     const at::Tensor& got) {
+// Returns the elements that are NaN in both references but not in `got`. After planted infinities,
+// it returns those whose finiteness differs from that of both references. Whether such an element
+// is NaN or infinite depends on the order of the operations.
+at::Tensor MismatchedElements(const at::Tensor& exact, const at::Tensor& native,
+                              const at::Tensor& got, const PlantedValue& planted) {
+  if (std::isnan(planted.value))
+    return exact.isnan().logical_and_(native.isnan()).logical_and_(got.isnan().logical_not_());
+  const at::Tensor finite = got.isfinite();
+  return exact.isfinite().ne_(finite).logical_and_(native.isfinite().ne_(finite));
+}
+
+// Returns a report of the mismatched elements, if there are any.
+Result<std::optional<WrongOutputReport>> FindMismatch(const at::Tensor& exact,
+                                                      const at::Tensor& native,
+                                                      const at::Tensor& got,
+                                                      const PlantedValue& planted) {
   const c10::InferenceMode inference;
   try {
     const at::Tensor values = got.reshape({-1});
-    const at::Tensor dropped = exact.isnan()
-                                   .logical_and_(native.isnan())
-                                   .reshape({-1})
-                                   .logical_and_(values.isnan().logical_not_());
+    const at::Tensor dropped =
+        MismatchedElements(exact.reshape({-1}), native.reshape({-1}), values, planted);
     if (!dropped.any().item<bool>()) return std::nullopt;
     int64_t count = 0;
     ForEachChunk(dropped, [&](int64_t begin, int64_t length) {
@@ -71,17 +94,18 @@ Result<std::optional<WrongOutputReport>> DroppedNans(const at::Tensor& exact,
     });
     auto rest = dropped.view(at::kByte).argmax().item<int64_t>();
     const auto value = values[rest].item<double>();
+    const auto expected = native.reshape({-1})[rest].item<double>();
     std::vector<int64_t> index(static_cast<size_t>(got.dim()));
     for (size_t axis = index.size(); axis-- > 0; rest /= got.sizes()[axis])
       index[axis] = rest % got.sizes()[axis];
-    return WrongOutputReport{.reason = "nan_mismatch",
+    return WrongOutputReport{.reason = std::isnan(planted.value) ? "nan_mismatch" : "inf_mismatch",
                              .wrong_elements = static_cast<uint64_t>(count),
                              .elements = static_cast<uint64_t>(got.numel()),
                              .first_index = index,
-                             .expected = NAN,
+                             .expected = expected,
                              .got = value,
                              .worst_index = index,
-                             .worst_expected = NAN,
+                             .worst_expected = expected,
                              .worst_got = value};
   } catch (const std::exception& exception) {
     return tl::unexpected(FromException(exception));
@@ -107,8 +131,8 @@ class NanCheck {
     return Lend(*bench_, Stage::kVerify, set_);
   }
 
-  [[nodiscard]] Ending RunWithNansIn(size_t input) {
-    if (auto done = Fill(input); !done) return InfrastructureFrom(done.error());
+  [[nodiscard]] Ending RunWith(const PlantedValue& planted, size_t input) {
+    if (auto done = Fill(planted, input); !done) return InfrastructureFrom(done.error());
     const RunPlan run{.sets = {0}, .timed = false, .dirty_shared = true, .dirt = random_.Bits()};
     auto answer = bench_->runner.Call(Stage::kVerify, run, {},
                                       bench_->allowance.Limit(bounds_->baseline_us, 1));
@@ -119,17 +143,17 @@ class NanCheck {
       if (IsInfrastructure(*outcome) || Accepts(truth.Exact())) return std::move(*outcome);
       return std::nullopt;
     }
-    return Compare(truth, task_->inputs[input].name);
+    return Compare(truth, planted, task_->inputs[input].name);
   }
 
   // Returns whether the runner has lost the module and the buffers.
   [[nodiscard]] bool stopped() const { return stopped_; }
 
  private:
-  [[nodiscard]] Status Fill(size_t input) {
+  [[nodiscard]] Status Fill(const PlantedValue& planted, size_t input) {
     // The poison is finite, so an element that the candidate skips does not pass as a NaN.
     RETURN_IF_ERROR(set_.Fill(random_.Fork(), {PoisonKind::kLarge, random_.Bits()}));
-    RETURN_IF_ERROR(PlantNans(TensorOf(set_.inputs(), input), random_));
+    RETURN_IF_ERROR(PlantValues(TensorOf(set_.inputs(), input), planted, random_));
     for (size_t i = 0; i < task_->outputs.size(); ++i)
       if (UpdatedInput(*task_, task_->outputs[i]) >= 0) RETURN_IF_ERROR(set_.RenewOutput(i));
     return bench_->device.Synchronize();
@@ -141,14 +165,15 @@ class NanCheck {
     return reference.has_value();
   }
 
-  [[nodiscard]] Ending Compare(Truth& truth, const std::string& input) const {
+  [[nodiscard]] Ending Compare(Truth& truth, const PlantedValue& planted,
+                               const std::string& input) const {
     for (size_t i = 0; i < task_->outputs.size(); ++i) {
       const OutputSpec& output = task_->outputs[i];
       if (!IsFloating(output.dtype) || IsFloat8(output.dtype)) continue;
       const at::Tensor& got = TensorOf(set_.outputs(), i);
       auto native = truth.Native();
       if (!Accepts(native)) return std::nullopt;
-      auto dropped = DroppedNans(TensorOf(*native, i), TensorOf(*native, i), got);
+      auto dropped = FindMismatch(TensorOf(*native, i), TensorOf(*native, i), got, planted);
       if (dropped && *dropped) {
         // PyTorch's algorithms differ, for example in whether padding multiplies a NaN weight.
         native = Values();
@@ -156,14 +181,15 @@ class NanCheck {
         if (!Accepts(exact)) return std::nullopt;
         native = truth.Native();
         if (!Accepts(native)) return std::nullopt;
-        dropped = DroppedNans(TensorOf(*exact, i), TensorOf(*native, i), got);
+        dropped = FindMismatch(TensorOf(*exact, i), TensorOf(*native, i), got, planted);
       }
       if (!dropped) return InfrastructureFrom(dropped.error());
       std::optional<WrongOutputReport>& report = *dropped;
       if (!report) continue;
       report->output = output.name;
       report->failed_case = *case_;
-      report->pattern = "with NaNs in input " + input + ", which must propagate";
+      report->pattern =
+          std::string("with ") + planted.name + " in input " + input + ", which must propagate";
       return WrongOutput{std::move(*report)};
     }
     return std::nullopt;
@@ -209,13 +235,15 @@ Ending CheckNanPropagation(Bench& bench, const EvaluationSteps& steps, std::stri
   bench.trial = TrialOf(task, bench.case_at(index));
   NanCheck check(bench, index, plan, **bounds);
   if (auto ending = check.Prepare()) return ending;
-  for (const size_t input : inputs) {
-    if (Ending ending = check.RunWithNansIn(input)) {
-      if (task.propagate_nan || IsInfrastructure(*ending)) return ending;
-      mismatch = MismatchText(*ending, task.inputs[input].name);
+  const size_t kinds = task.propagate_nan ? kPlantedValues.size() : 1;
+  for (const PlantedValue& planted : std::span(kPlantedValues).first(kinds))
+    for (const size_t input : inputs) {
+      if (Ending ending = check.RunWith(planted, input)) {
+        if (task.propagate_nan || IsInfrastructure(*ending)) return ending;
+        mismatch = MismatchText(*ending, task.inputs[input].name);
+      }
+      if (!mismatch.empty() || check.stopped()) return std::nullopt;
     }
-    if (!mismatch.empty() || check.stopped()) break;
-  }
   return std::nullopt;
 }
 

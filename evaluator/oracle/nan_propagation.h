@@ -10,8 +10,9 @@ namespace warpsmith {
 
 // Runs the candidate on one small case, with a few NaNs in each floating-point input in turn.
 //
-// If the task has `propagate_nan`, the first failure ends the evaluation. Otherwise only an
-// infrastructure failure does, and `mismatch` describes the candidate's.
+// If the task has `propagate_nan`, it does the same with infinities, and the first failure ends the
+// evaluation. Otherwise only an infrastructure failure does, and `mismatch` describes the
+// candidate's.
 [[nodiscard]] Ending CheckNanPropagation(Bench& bench, const EvaluationSteps& steps,
                                          std::string& mismatch);
 

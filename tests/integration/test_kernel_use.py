@@ -103,6 +103,25 @@ def test_a_verdict_names_the_input_whose_nan_is_lost(folder, records):
     assert "does not propagate NaN" in command(folder, "explain", "drops.json").stdout
 
 
+@pytest.mark.parametrize(
+    ("relu", "planted"),
+    [
+        ("(z[i] + fabsf(z[i])) / 2", "negative infinities"),
+        ("(z[i] < 0 ? 0 : z[i] > 1e38f ? 1e38f : z[i])", "infinities"),
+    ],
+)
+def test_a_task_that_requires_nan_also_checks_infinities(folder, relu, planted):
+    (folder / "finite.cu").write_text(PLAN + KERNEL.format(f"y[i] = x[i] + {relu};"))
+    assert verified(folder, "suite.yaml", "finite.cu")[0]["label"] == "correct"
+    [record] = verified(folder, "strict.yaml", "finite.cu", status=1)
+    assert f"with {planted} in input z" in record["describe"]
+
+
+def test_loading_a_kernel_that_loses_nan_warns(folder, records):
+    with pytest.warns(UserWarning, match="with NaNs in z"):
+        warpsmith.load_kernel(folder / "drops.json")
+
+
 def test_a_task_can_require_nan_and_a_wrong_kernel_is_not_exported(folder):
     (folder / "strict.cu").write_text(FILES["drops.cu"])
     [record] = verified(folder, "strict.yaml", "strict.cu", status=1)

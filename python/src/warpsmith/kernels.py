@@ -14,6 +14,7 @@ import contextlib
 import json
 import os
 import pathlib
+import warnings
 from collections.abc import Mapping
 from typing import Any
 
@@ -39,6 +40,9 @@ class Kernel:
             with contextlib.suppress(KeyError):
                 if feature := unsupported_feature(program):
                     raise ValueError(f"the kernel cannot run from PyTorch, because it uses {feature}")
+        outcome = champion["evaluation"].get("outcome")
+        if isinstance(outcome, Mapping) and (lost := outcome.get("correct", {}).get("nan_mismatch")):
+            warnings.warn(f"the kernel of {self.task['id']} does not propagate NaN as PyTorch does: {lost}", stacklevel=3)
         kind = executor.Executor
         if triton_file.uses_triton(champion["evaluation"]) and not champion["evaluation"].get("program"):
             from warpsmith.execution.triton_function import TritonFunction
