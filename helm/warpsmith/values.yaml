@@ -193,7 +193,7 @@ workerDefaults:
   # Lets the workers sandbox coding agents; see `agentSandbox`. Without a `modelsSecret`, their model list has the
   # entries mini-swe-agent and codex.
   agents: false
-  # The torch.compile baselines that a worker builds at once. These builds run submitted references without a sandbox.
+  # The torch.compile baselines that a worker builds at once.
   baselineBuilders: 1
   # A ReadWriteMany claim that keeps those baselines for replaced pods and shares them within the pool. Workers load its
   # files as libraries, so let no other pod write to it. If empty, each pod builds its own.

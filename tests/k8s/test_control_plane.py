@@ -41,7 +41,7 @@ class Release:
         self.shell(f"helm install warpsmith {chart} --values -", merged(*values))
 
     def upgrade(self, flags: str, values: Object | None = None) -> None:
-        self.shell(f"helm upgrade warpsmith {CHART} {flags} --values -", values)
+        self.shell(f"helm upgrade warpsmith {CHART} {flags} --no-hooks --values -", values)
 
     def get(self, kind: str) -> dict[str, Object]:
         items = json.loads(self.shell(f"kubectl get {kind} --output json"))["items"]
@@ -69,8 +69,8 @@ class Release:
         self._run_script(job, folder, variables)
         return self.keys()
 
-    def roll_back(self, flags: str, folder: Path) -> None:
-        """Rolls back, and acts as the kubelet of the hook that saves the keys."""
+    def save_keys_and(self, command: str, folder: Path) -> None:
+        """Runs Helm's command, and acts as the kubelet of the hook that saves the keys."""
 
         def hook_pods() -> list[Object]:
             time.sleep(0.5)
@@ -78,11 +78,11 @@ class Release:
             return [pod for pod in pods if pod["status"]["phase"] != "Succeeded"]
 
         with ThreadPoolExecutor() as pool:
-            helm = pool.submit(self.shell, f"helm rollback warpsmith {flags}")
+            helm = pool.submit(self.shell, f"helm {command}")
             (pod,) = await_("the hook's pod", hook_pods, 300)
             self._run_script({"spec": {"template": pod}}, folder, {})
-            command = f"kubectl patch pod {pod['metadata']['name']} --subresource status"
-            self.shell(f"{command} --patch-file /dev/stdin", {"status": {"phase": "Succeeded"}})
+            patch = f"kubectl patch pod {pod['metadata']['name']} --subresource status"
+            self.shell(f"{patch} --patch-file /dev/stdin", {"status": {"phase": "Succeeded"}})
             helm.result()
 
     def _run_script(self, job: Object, folder: Path, variables: dict[str, str]) -> None:
@@ -332,7 +332,8 @@ def test_release_0_6_keeps_its_keys_and_volumes_and_learns_to_roll_back(
     assert "--cascade=orphan" in release.shell("helm get notes warpsmith")
     release.shell("helm rollback warpsmith")
     assert state() == before
-    release.upgrade("--reuse-values --force-replace --server-side=false")
+    forced = f"upgrade warpsmith {CHART} --reuse-values --force-replace --server-side=false"
+    release.save_keys_and(forced, tmp_path)
     release.run_key_job(tmp_path)
     assert state() == before
 
@@ -347,22 +348,24 @@ def test_forced_operations_keep_the_keys(release: Release, tmp_path: Path) -> No
     force = "--force-replace --server-side=false"
     release.install()
     keys = release.run_key_job(tmp_path)
-    for _ in range(2):  # The second upgrade must not save the emptied Secret.
-        release.upgrade(f"--reuse-values {force}")
+    upgrade = f"upgrade warpsmith {CHART} --reuse-values {force}"
+    release.save_keys_and(upgrade, tmp_path)
+    assert keys["operator.key"] not in release.shell("helm get hooks warpsmith")
+    release.shell(f"helm {upgrade}")  # It must not save the emptied Secret.
     assert release.run_key_job(tmp_path) == keys
     lines = base64.b64decode(keys["tokens"]).decode().splitlines()
     revocation = {"stringData": {"tokens": "\n".join(lines[:-1])}}
     release.shell("kubectl patch secret warpsmith-keys --patch-file /dev/stdin", revocation)
     revoked = release.keys()
-    release.roll_back(f"1 {force}", tmp_path)
+    release.save_keys_and(f"rollback warpsmith 1 {force}", tmp_path)
     assert not release.keys()
     assert release.run_key_job(tmp_path) == revoked != keys
 
     release.shell("""kubectl patch secret warpsmith-keys -p '{"stringData": {"model-key": "a"}}'""")
     rotated = release.keys()
-    release.roll_back("2", tmp_path)
+    release.save_keys_and("rollback warpsmith 2", tmp_path)
     assert release.run_key_job(tmp_path) == rotated
-    release.upgrade(f"--reuse-values {force}")
+    release.save_keys_and(upgrade, tmp_path)
     assert release.run_key_job(tmp_path) == rotated != keys
 
     release.shell("helm uninstall warpsmith")

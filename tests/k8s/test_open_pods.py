@@ -27,7 +27,9 @@ def test_every_pod_takes_any_field():
     for name, pod in found.items():
         spec = pod["spec"]
         assert fields.items() <= spec.items(), name
-        assert spec["serviceAccountName"] == ("warpsmith-keys" if name.startswith("keys") else "mine")
+        assert spec["serviceAccountName"] == (
+            "warpsmith-keys" if name.startswith("keys") else "mine"
+        )
         assert spec["securityContext"]["runAsUser"] == 1234
         assert spec["securityContext"]["seccompProfile"] == {"type": "RuntimeDefault"}
 

@@ -8,18 +8,38 @@ metadata:
   name: {{ $name }}
   labels: {{- include "warpsmith.labels" $who | nindent 4 }}
 {{- $installed := lookup "v1" "Secret" .Release.Namespace $name }}
-{{- if and .Release.IsUpgrade (hasKey ($installed.data | default dict) "peers.toml") }}
+{{- $saves := and .Release.IsUpgrade (hasKey ($installed.data | default dict) "peers.toml") }}
+{{- if $saves }}
 ---
-# A forced upgrade or rollback empties the Secret above, and the Job then restores it from this copy. The data cannot be
-# part of that Secret's manifest, because every rollback would then bring back revoked keys.
+# A forced upgrade or rollback empties the Secret above, and the Job then restores it from this copy. A hook's Job fills
+# the copy, because Helm stores and prints the data of a manifest.
 apiVersion: v1
 kind: Secret
 metadata:
   name: {{ $name }}-saved
   labels: {{- include "warpsmith.labels" $who | nindent 4 }}
-  annotations: {helm.sh/hook: pre-upgrade, helm.sh/hook-delete-policy: before-hook-creation}
+  annotations: {helm.sh/hook: pre-upgrade, helm.sh/hook-weight: "-1", helm.sh/hook-delete-policy: before-hook-creation}
   ownerReferences: [{apiVersion: v1, kind: Secret, name: {{ $name }}, uid: {{ quote $installed.metadata.uid }}}]
-data: {{ toJson $installed.data }}
+---
+# Hooks run before the upgrade has changed the account's own Role.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: {{ $name }}-save
+  labels: {{- include "warpsmith.labels" $who | nindent 4 }}
+  annotations: {helm.sh/hook: pre-upgrade, helm.sh/hook-weight: "-1", helm.sh/hook-delete-policy: "before-hook-creation,hook-succeeded"}
+rules:
+  - {apiGroups: [""], resources: [secrets], resourceNames: [{{ $name }}-saved], verbs: [patch]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: {{ $name }}-save
+  labels: {{- include "warpsmith.labels" $who | nindent 4 }}
+  annotations: {helm.sh/hook: pre-upgrade, helm.sh/hook-weight: "-1", helm.sh/hook-delete-policy: "before-hook-creation,hook-succeeded"}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-save}
+subjects:
+  - {kind: ServiceAccount, name: {{ $name }}, namespace: {{ quote .Release.Namespace }}}
 {{- end }}
 ---
 apiVersion: v1
@@ -62,13 +82,13 @@ spec:
   template: {{- $template }}
 ---
 {{- $template = include "warpsmith.keysPod" (list . "save") }}
-# A rollback renders no template, so this Job updates the saved copy. An older copy would bring back revoked keys.
+# This Job updates the saved copy before an upgrade or a rollback. An older copy would bring back revoked keys.
 apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ $name }}-save-{{ $template | sha256sum | trunc 6 }}
   labels: {{- include "warpsmith.labels" $who | nindent 4 }}
-  annotations: {helm.sh/hook: pre-rollback, helm.sh/hook-delete-policy: "before-hook-creation,hook-succeeded"}
+  annotations: {helm.sh/hook: "pre-rollback{{ if $saves }},pre-upgrade{{ end }}", helm.sh/hook-delete-policy: "before-hook-creation,hook-succeeded"}
 spec:
   template: {{- $template }}
 {{- end }}
@@ -79,7 +99,7 @@ spec:
 {{- $who := list . "keys" }}
 {{- /* The Job needs its own account, also if `podDefaults` names another. */}}
 {{- $account := dict "serviceAccountName" (include "warpsmith.secret" .) }}
-{{- $revision := dict "labels" (dict "revision" (eq $action "save" | ternary "rollback" (toString .Release.Revision))) }}
+{{- $revision := dict "labels" (dict "revision" (eq $action "save" | ternary "save" (toString .Release.Revision))) }}
 {{- $pod := include "warpsmith.podSettings" (list . $account .Values.keys.pod $revision) | fromJson }}
     metadata: {{- include "warpsmith.podMetadata" (append $who $pod) | nindent 6 }}
     spec: {{- include "warpsmith.podSpec" (list . $pod (include "warpsmith.selector" $who | fromYaml) (include "warpsmith.keysSpec" (list . $action))) | nindent 6 }}
