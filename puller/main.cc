@@ -102,7 +102,7 @@ HttpResponse Answer(const IncomingRequest& request, const std::string& key,
   if (request.method != "POST" || route == routes.end())
     return ErrorReply(404,
                       "the puller serves POST /v1/weights, /v1/check/adapter and /v1/check/full, "
-                      "and GET /healthz");
+                      "and GET /healthz and /metrics");
   const Json body = ParseServerJson(request.body);
   const std::lock_guard guard(mutex);
   const Status done = route->second(body);
@@ -167,7 +167,7 @@ Status RunPuller(const PullerConfig& config) {
       RETURN_IF_ERROR(PartFromJson(*steps, "steps_in_use", steps_in_use));
     }
     RETURN_IF_ERROR(FromJson(body, announced));
-    return weights.Ensure(announced, steps_in_use);
+    return weights.Ensure(announced, steps_in_use, TextIn(body, "sender"));
   };
   // A check delays the workers' announcements, which must not expire their adapters.
   const auto check_adapter = [&](const Json& body) {
@@ -183,6 +183,10 @@ Status RunPuller(const PullerConfig& config) {
                         {"relay", relay ? relay->address().endpoint : ""}});
   std::thread([&] {
     listener->Serve([&](const IncomingRequest& request) {
+      // A scraper then needs no route to the server, whose port also replaces weights.
+      if (request.path == "/metrics")
+        return CallHttp(replica.server, "/metrics", "", std::chrono::seconds(10))
+            .value_or(ErrorReply(503, "the model server does not answer"));
       return Answer(request, replica.puller.key, routes, mutex);
     });
   }).detach();

@@ -245,6 +245,61 @@ TEST_P(ServerWeightsTest, AdaptersNeverRunOnAnotherRunsWholeWeights) {
   EXPECT_EQ(server_.weights, "base");
 }
 
+TEST_P(ServerWeightsTest, ARunWithTheSameNumberInAnotherClusterGetsItsOwnWeights) {
+  WeightsAnnouncement former = Model(1, 9), later = Model(1, 0);
+  former.cluster = "0123456789ab";
+  later.cluster = "ba9876543210";
+  for (const WeightsAnnouncement& weights : {Model(1, 20), former, later}) {
+    RestartPuller();
+    clock_.Advance(ServerWeights::kLease);
+    ASSERT_TRUE(puller_->Ensure(weights));
+    EXPECT_EQ(server_.weights, WeightsName(weights));
+  }
+  EXPECT_THAT(puller_->Ensure(former).error().message, HasSubstr("run 1 is using"));
+}
+
+TEST_P(ServerWeightsTest, TheBaseModelAndWholeWeightsTakeTurns) {
+  const WeightsAnnouncement base{.kind = WeightsKind::kBase};
+  ASSERT_TRUE(puller_->Ensure(base));
+  ASSERT_TRUE(puller_->Ensure(Adapter(1, 0)));
+  clock_.Advance(ServerWeights::kLease);
+  ASSERT_TRUE(puller_->Ensure(base));
+  EXPECT_THAT(puller_->Ensure(Model(2, 0)).error().message, HasSubstr("sampling the base model"));
+  clock_.Advance(ServerWeights::kLease);
+  ASSERT_TRUE(puller_->Ensure(Model(2, 0)));
+  EXPECT_THAT(puller_->Ensure(base).error().message, HasSubstr("run 2 is using"));
+  clock_.Advance(ServerWeights::kLease);
+  ASSERT_TRUE(puller_->Ensure(base));
+  EXPECT_EQ(server_.weights, "base");
+}
+
+TEST_P(ServerWeightsTest, TheBaseModelReturnsOnAnIdleServerAndAfterTheFolderIsLost) {
+  ASSERT_TRUE(puller_->Ensure(Model(1, 0)));
+  clock_.Advance(ServerWeights::kAdapterLife);
+  puller_->Sweep();
+  EXPECT_EQ(server_.weights, "base");
+
+  ASSERT_TRUE(puller_->Ensure(Model(1, 1)));
+  std::filesystem::remove_all(folder_.path() / "served");
+  RestartPuller();
+  ASSERT_TRUE(puller_->Ensure(Adapter(2, 0)));
+  EXPECT_EQ(server_.weights, "base");
+}
+
+TEST_P(ServerWeightsTest, AnAdaptersFolderOutlivesItsLeaseWhileItsWorkerIsSilent) {
+  const std::vector<uint64_t> first = {0}, last = {5};
+  const std::filesystem::path folder = folder_.path() / "served" / WeightsName(Adapter(1, 0));
+  ASSERT_TRUE(puller_->Ensure(Adapter(1, 0), first, "silent"));
+  clock_.Advance(ServerWeights::kLease);
+  ASSERT_TRUE(puller_->Ensure(Adapter(1, 5), last, "other"));
+  puller_->Sweep();
+  EXPECT_THAT(server_.adapters, ElementsAre(WeightsName(Adapter(1, 5))));
+  EXPECT_TRUE(std::filesystem::exists(folder));
+  ASSERT_TRUE(puller_->Ensure(Adapter(1, 5), last, "silent"));
+  puller_->Sweep();
+  EXPECT_FALSE(std::filesystem::exists(folder));
+}
+
 TEST_P(ServerWeightsTest, RetriesARejectedVersionOnlyAfterAPause) {
   server_.rejects = true;
   for (int i = 0; i < 3; ++i)

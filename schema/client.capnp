@@ -365,6 +365,7 @@ struct ValidationRound {
   bestRound @15 :UInt32;  # the number of the round with the best checkpoint so far; 0: none
   estimates @16 :ValidationEstimates $Record.optional;
   # It is null until the round is complete, and if release 0.4 evaluated any part of the round.
+  deviceModel @17 :Text;  # All rounds of a run use this model of device, so that they are comparable.
 }
 
 struct ValidationSample {
@@ -435,6 +436,11 @@ struct RunStatus {
   discards @32 :List(DiscardCount);  # The learner did not train on these episodes.
   stepsWithoutGradient @33 :StepsWithoutGradient;
   throughput @34 :RunThroughput $Record.optional;  # as of the last reported step; null before the first
+  bestIsConfirmed @35 :Bool;
+  # If it is set, `bestSpeedup` was measured again after the run. Otherwise it is the best of many
+  # screenings, which is too high.
+  shortenedPrompts @36 :Int64;  # These prompts lost parts to fit the model's context.
+  skippedSamples @37 :Int64;  # The learner left out these replies, which exceeded the context or its memory.
 }
 
 struct CordonStatus {

@@ -345,6 +345,8 @@ struct OpenGroups {
   staleness @4 :UInt32;  # the limit that applies now
   epoch @5 :UInt64;  # of the coordinator
   number @6 :UInt64;  # It grows with each such message of one epoch.
+  lastStep @7 :List(UInt64) $Record.optional;
+  # A pause or a quota allows no later step than this one. It is null if neither limits the run.
 }
 
 struct AckCheckpoint {

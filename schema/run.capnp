@@ -177,6 +177,9 @@ struct RunSpec $Record.message(17) {
   conversations @21 :Text $Record.critical("reward");
   # The learner's path to chat demonstrations. Such a run has no episodes except for validation, and
   # each conversation counts as one evaluation of its budget.
+  digest @22 :Text;
+  # The submitter's SHA-256 of all other members. A repeated submission must have the same one. It is
+  # empty in runs of release 0.7 and earlier.
 }
 
 enum RunState {

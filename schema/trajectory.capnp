@@ -94,6 +94,7 @@ struct Generation {
   copiesShownKernel @18 :Bool;  # The candidate equals a kernel of the archive, or the starter.
   parent @19 :ParentKernel $Record.optional;
   # Only an episode's first generation, or an agent's answer, has it, and only if the archive had a kernel.
+  promptShortened @20 :Bool;  # Parts of the prompt were left out to fit the context.
 }
 
 struct ToolCall {

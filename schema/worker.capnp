@@ -122,6 +122,7 @@ struct JobFailed {
   weightsHeld @6 :Bool;
   # The model's server failed to take new weights. The job is not to blame, and the worker gets no
   # episodes of the run for a while.
+  recalled @7 :Bool;  # It answers RecallJob, so the job is not to blame.
 }
 
 struct WeightsInUse {
@@ -240,6 +241,13 @@ struct CancelJob {
   why @2 :Text;  # what the worker said of it that cannot be; empty: that is not the reason
 }
 
+struct RecallJob {
+  # The episode's run is paused. The worker starts no further reply, and returns the job once its
+  # steps are stored. The coordinator repeats this in reply to each Progress.
+  job @0 :UInt64 $Record.type("JobId");
+  fence @1 :Fence;
+}
+
 struct Leave {
   # Somebody wants this worker gone: it begins nothing more, ends or hands back what it holds, and
   # answers with Leaving. Repeated until it does.
@@ -255,6 +263,7 @@ enum WeightsKind {
   policy @0;  # Workers pull them for their own policy process.
   adapter @1;  # a language model's LoRA adapter, which only the servers' pullers fetch
   model @2;  # a whole language model, likewise
+  base @3;  # the server's own model, which a run without training asks the puller for
 }
 
 struct ValidatedWeights {
@@ -289,6 +298,7 @@ struct WeightsAnnouncement {
   # The first place in the task order that the run's start checkpoint had not consumed, or 0.
   consumedGroups @14 :List(UInt64);  # That checkpoint had consumed these later places, ascending.
   validated @15 :ValidatedWeights $Record.optional;  # A validation round of these was still open.
+  cluster @16 :Text;  # as in WelcomeWorker; runs of different clusters can have the same number
 }
 
 struct HeartbeatReply {
@@ -312,5 +322,6 @@ struct CoordinatorToWorker {
     stepsPage @11 :StepsPage;
     leave @12 :Leave;
     archiveGiven @13 :ArchiveGiven;
+    recallJob @14 :RecallJob;
   }
 }

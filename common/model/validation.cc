@@ -21,7 +21,15 @@ bool IsNameCharacter(char c) {
   return std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '_';
 }
 
-// Returns the reference without comments and white space, and with its parameters numbered.
+// Returns whether a name between these texts is the target of an assignment that starts a line.
+bool IsAssignedName(std::string_view before, std::string_view after) {
+  const size_t last = before.find_last_not_of(" \t");
+  after.remove_prefix(std::min(after.find_first_not_of(" \t"), after.size()));
+  return last != std::string_view::npos && before[last] == '\n' && after.starts_with('=') &&
+         !after.starts_with("==");
+}
+
+// Returns the reference without comments and white space, and with its variables numbered.
 std::string NormalizedReference(const Task& task) {
   std::vector<std::string_view> parameters;
   for (const InputSpec& input : task.inputs) parameters.emplace_back(input.name);
@@ -33,9 +41,13 @@ std::string NormalizedReference(const Task& task) {
       length = std::min(rest.find('\n'), rest.size());
     } else if (IsNameCharacter(rest[0])) {
       length = static_cast<size_t>(std::ranges::find_if_not(rest, IsNameCharacter) - rest.begin());
-      const auto parameter = std::ranges::find(parameters, rest.substr(0, length));
+      const std::string_view name = rest.substr(0, length);
+      if (IsAssignedName({task.reference.data(), rest.data()}, rest.substr(length)) &&
+          std::ranges::count(parameters, name) == 0)
+        parameters.push_back(name);
+      const auto parameter = std::ranges::find(parameters, name);
       if (parameter == parameters.end() || text.ends_with('.'))
-        text += rest.substr(0, length);
+        text += name;
       else
         text += fmt::format("${}", parameter - parameters.begin());
     } else if (std::isspace(static_cast<unsigned char>(rest[0])) == 0) {
@@ -115,29 +127,33 @@ bool ContinuesStartRun(const RunSpec& spec) {
   return TrainsLanguageModel(spec) && WordOf(PolicyOf(spec), "start_state") == "all";
 }
 
+void HeldOutTasks::Add(const Suite& suite) {
+  for (const Task& task : suite.tasks) {
+    by_id_.emplace(task.id, &task);
+    by_computation_.emplace(ComputationOf(task), &task);
+  }
+}
+
+Status HeldOutTasks::CheckAbsentFrom(const Suite& trained) const {
+  if (by_id_.empty()) return {};
+  for (const Task& task : trained.tasks) {
+    if (const auto same = by_id_.find(task.id); same != by_id_.end())
+      return OverlapError(*same->second, task);
+    for (auto [at, end] = by_computation_.equal_range(ComputationOf(task)); at != end; ++at)
+      if (const Task& held_out = *at->second;
+          ShareTrainCase(held_out.cuda_cases, task.cuda_cases) ||
+          ShareTrainCase(held_out.host_cases, task.host_cases))
+        return OverlapError(held_out, task);
+  }
+  return {};
+}
+
 Status CheckHeldOut(const RunSpec& validated, const RunSpec& trained) {
-  std::map<TaskId, const Task*> by_id;
-  std::multimap<std::string, const Task*> by_computation;
-  for (const Suite& suite : validated.suites) {
-    if (!IsValidationSuite(validated, suite.name)) continue;
-    for (const Task& task : suite.tasks) {
-      by_id.emplace(task.id, &task);
-      by_computation.emplace(ComputationOf(task), &task);
-    }
-  }
-  if (by_id.empty()) return {};
-  for (const Suite& suite : trained.suites) {
-    if (IsValidationSuite(trained, suite.name)) continue;
-    for (const Task& task : suite.tasks) {
-      if (const auto same = by_id.find(task.id); same != by_id.end())
-        return OverlapError(*same->second, task);
-      for (auto [at, end] = by_computation.equal_range(ComputationOf(task)); at != end; ++at)
-        if (const Task& held_out = *at->second;
-            ShareTrainCase(held_out.cuda_cases, task.cuda_cases) ||
-            ShareTrainCase(held_out.host_cases, task.host_cases))
-          return OverlapError(held_out, task);
-    }
-  }
+  HeldOutTasks held_out;
+  for (const Suite& suite : validated.suites)
+    if (IsValidationSuite(validated, suite.name)) held_out.Add(suite);
+  for (const Suite& suite : trained.suites)
+    if (!IsValidationSuite(trained, suite.name)) RETURN_IF_ERROR(held_out.CheckAbsentFrom(suite));
   return {};
 }
 

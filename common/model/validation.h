@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -48,9 +49,22 @@ constexpr uint64_t kFirstValidationGroup = uint64_t{1} << 32;
 // Returns whether the run takes over the whole training state of its `start_run`.
 [[nodiscard]] bool ContinuesStartRun(const RunSpec& spec);
 
-// kInvalidInput names a validation task of `validated` that `trained` trains on. Two tasks are the
-// same if they have the same id, or the same computation and a common train case. The check does
-// not see tasks in packs.
+// Finds held-out tasks among training tasks. Two tasks are the same if they have the same id, or
+// the same computation and a common train case.
+class HeldOutTasks {
+ public:
+  // `suite` must outlive this object.
+  void Add(const Suite& suite);
+  // kInvalidInput names a held-out task that `trained` contains.
+  [[nodiscard]] Status CheckAbsentFrom(const Suite& trained) const;
+
+ private:
+  std::map<TaskId, const Task*> by_id_;
+  std::multimap<std::string, const Task*> by_computation_;
+};
+
+// kInvalidInput names a validation task of `validated` that `trained` trains on. The check does not
+// see tasks in packs.
 [[nodiscard]] Status CheckHeldOut(const RunSpec& validated, const RunSpec& trained);
 
 // kInvalidInput: a setting is out of range, the policy does not learn, or the run trains on one of

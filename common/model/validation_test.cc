@@ -35,6 +35,13 @@ TEST(HeldOutTasks, ARenamedCopyOfATrainingTaskIsAnErrorThatNamesBoth) {
       testing::HasSubstr("task test/rectifier is the same as the training task train/relu"));
 }
 
+TEST(HeldOutTasks, RenamedLocalVariablesMakeNoOtherTask) {
+  RunSpec spec = RunThatHoldsOut(ReluTask("test/relu"));
+  spec.suites[0].tasks[0].reference = "def reference(x):\n  a = x.abs()\n  return a + x\n";
+  spec.suites[1].tasks[0].reference = "def reference(x):\n  size = x.abs()\n  return size + x\n";
+  EXPECT_THAT(ValidationProblem(spec), testing::HasSubstr("is the same as"));
+}
+
 TEST(HeldOutTasks, OtherSizesTypesOrComputationsAreOtherTasks) {
   EXPECT_EQ(ValidationProblem(RunThatHoldsOut(ReluTask("test/relu", "x", 128))), "");
   Task other = ReluTask("test/relu");

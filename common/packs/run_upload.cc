@@ -7,6 +7,8 @@
 #include "common/model/task_packs.h"
 #include "common/model/weight.h"
 #include "common/packs/packing.h"
+#include "common/runtime/sha256.h"
+#include "common/wire/meaning.h"
 
 namespace warpsmith {
 namespace {
@@ -50,7 +52,12 @@ size_t RunUpload::NextPortion() const {
 
 ClientRequest RunUpload::Next() const {
   if (phase_ == Phase::kFind) return FindTaskPacks{.digests = submission_.spec.task_packs};
-  if (phase_ == Phase::kSubmit) return submission_;
+  if (phase_ == Phase::kSubmit) {
+    SubmitRun submission = submission_;
+    submission.spec.digest.clear();  // A continued run has the spec of an earlier submission.
+    submission.spec.digest = Sha256Hex(MeaningText(submission.spec));
+    return submission;
+  }
   PutTaskPacks put;
   const size_t count = NextPortion();
   for (size_t i = 0; i < count; ++i) put.packs.push_back(packs_[missing_[i]]);

@@ -17,15 +17,16 @@ struct PackServer {
   std::map<std::string, TaskPack> packs;
   size_t requests = 0;
   size_t uploaded = 0;
-  RunSpec accepted;
+  RunSpec accepted;  // It lacks the digest.
+  std::string digest;
 
   Result<ClientReply> Answer(const ClientRequest& request) {
     ++requests;
     if (const auto* submission = std::get_if<SubmitRun>(&request)) return Accept(submission->spec);
     TaskPacksFound found;
     if (const auto* find = std::get_if<FindTaskPacks>(&request)) {
-      for (const std::string& digest : find->digests)
-        if (!packs.contains(digest)) found.missing.push_back(digest);
+      for (const std::string& name : find->digests)
+        if (!packs.contains(name)) found.missing.push_back(name);
       return found;
     }
     for (const TaskPack& pack : std::get<PutTaskPacks>(request).packs) {
@@ -38,11 +39,12 @@ struct PackServer {
   Result<ClientReply> Accept(const RunSpec& spec) {
     if (restarts-- > 0) packs.clear();
     std::vector<TaskPack> named;
-    for (const std::string& digest : spec.task_packs) {
-      if (!packs.contains(digest)) return Fail(ErrorCode::kMissing, "lost");
-      named.push_back(packs.at(digest));
+    for (const std::string& name : spec.task_packs) {
+      if (!packs.contains(name)) return Fail(ErrorCode::kMissing, "lost");
+      named.push_back(packs.at(name));
     }
     ASSIGN_OR_RETURN(accepted, UnpackRun(spec, named));
+    digest = std::exchange(accepted.digest, "");
     return RunAccepted{RunId(7)};
   }
 
@@ -71,6 +73,22 @@ TEST(RunUpload, ALargeRunIsUploadedOnceInSeveralRequests) {
   ASSERT_TRUE(server.Submit(spec));
   EXPECT_EQ(server.requests, 6U);
   EXPECT_EQ(server.uploaded, server.packs.size());
+}
+
+TEST(RunUpload, TheDigestCoversTheSettingsAndEveryTask) {
+  const auto digest_of = [](const RunSpec& spec) {
+    PackServer server;
+    EXPECT_TRUE(server.Submit(spec));
+    return server.digest;
+  };
+  for (const RunSpec& spec : {RunOfManyTasks(8), RunOfManyTasks(100, 10'000)}) {
+    RunSpec longer = spec, edited = spec;
+    ++longer.budget_evaluations;
+    edited.suites[0].tasks.back().reference = "x";
+    EXPECT_EQ(digest_of(spec), digest_of(spec));
+    EXPECT_NE(digest_of(longer), digest_of(spec));
+    EXPECT_NE(digest_of(edited), digest_of(spec));
+  }
 }
 
 TEST(RunUpload, UploadsAgainAfterARestartButNotForever) {

@@ -2,7 +2,7 @@ warpsmith_library(coordinator_core
   SRCS admission.cc archive.cc audit.cc client_handler.cc cluster_state.cc confirmations.cc coordinator.cc cordons.cc device_model_pins.cc
        dispatch.cc drains.cc eligibility.cc ended_jobs.cc finalists.cc fleet_control.cc gpu_time.cc improvements.cc jobs.cc leaderboard.cc
        learner.cc learner_handler.cc leases.cc ledger.cc lifecycle.cc operator_handler.cc outbox.cc peer_checks.cc puct.cc
-       record.cc repeats.cc required_parts.cc result_handler.cc retention.cc runs.cc safeguards.cc server_shares.cc shares.cc status_reporter.cc store_image.cc
+       record.cc repeats.cc required_parts.cc result_handler.cc retention.cc runs.cc safeguards.cc server_shares.cc shares.cc start_runs.cc status_reporter.cc step_limits.cc store_image.cc
        submission_room.cc submissions.cc task_index.cc task_pack_cache.cc task_rests.cc task_sampler.cc task_shelf.cc tenant_scope.cc
        bottleneck.cc throughput_meter.cc throughput_monitor.cc
        training_notifier.cc training_samples.cc vacancies.cc validation_rounds.cc validation_samples.cc version_line.cc wait_reasons.cc

@@ -8,6 +8,7 @@
 #include "coordinator/core/audit.h"
 #include "coordinator/core/request_failures.h"
 #include "coordinator/core/required_parts.h"
+#include "coordinator/core/step_limits.h"
 #include "coordinator/core/tenant_scope.h"
 #include "coordinator/core/waits.h"
 
@@ -20,6 +21,16 @@ constexpr bool kIsOneOf = (std::is_same_v<Request, Kinds> || ...);
 bool PromisesNothing(const ClientRequest& request, const ClientReply& reply) {
   return std::holds_alternative<GetCluster>(request) || std::holds_alternative<GetRun>(request) ||
          std::holds_alternative<GetJob>(request) || std::holds_alternative<RequestFailed>(reply);
+}
+
+// Runs of release 0.7 and earlier have no digest.
+Status CheckRepetition(const SubmitRun& submission, const TrainingRun& known) {
+  if (known.spec().digest.empty() || known.spec().digest == submission.spec.digest) return {};
+  const std::string run = std::to_string(known.id().value());
+  return Fail(ErrorCode::kInvalidInput,
+              "run " + run + " was submitted with this idempotency key, but with other settings " +
+                  "or tasks: use a new key (under Slurm, rename the run file) to start a new " +
+                  "run, or follow that one with `warpsmith run --follow " + run + "`");
 }
 
 }  // namespace
@@ -79,7 +90,10 @@ void ClientHandler::On(TimePoint now, ClientAsked& event) {
 
 std::optional<ClientReply> ClientHandler::AnswerTo(TimePoint now, const ClientAsked& asked,
                                                    const SubmitRun& submission) {
-  if (const auto known = state_.submissions.FindRun(submission.key)) return RunAccepted{*known};
+  if (const auto known = state_.submissions.FindRun(submission.key)) {
+    const Status same = CheckRepetition(submission, state_.runs.at(*known));
+    return same ? ClientReply(RunAccepted{*known}) : FailureReply(same.error());
+  }
   const Result<RunPacks> packs = task_packs_.PacksOf(submission.spec, asked.tenant);
   if (!packs) return FailureReply(packs.error());
   if (const Status checked = CheckSubmission(submission, *packs); !checked)
@@ -127,7 +141,7 @@ std::optional<ClientReply> ClientHandler::AnswerTo(TimePoint now, const ClientAs
   if (const Status room = state_.room.Check(asked.client, bytes, submission.job.claim); !room)
     return FailureReply(room.error());
   const std::string tenant = TenantOf(submission.job.claim);
-  if (!dispatcher_.Spend(tenant, static_cast<int64_t>(submission.job.candidates.size())))
+  if (!SpendQuota(state_, outbox_, tenant, static_cast<int64_t>(submission.job.candidates.size())))
     return FailureReply({ErrorCode::kExhausted,
                          "tenant " + tenant + " may begin " +
                              std::to_string(state_.shares.QuotaOf(tenant).evaluations) +

@@ -13,6 +13,18 @@
 #include "coordinator/core/leaderboard.h"
 
 namespace warpsmith {
+namespace {
+
+// An infrastructure failure is no verdict, so it leaves the screened figure in place.
+void RaiseConfirmedBest(const BestTable& page, std::optional<ConfirmedBest>& best) {
+  for (const BestRow& row : page.rows) {
+    if (!row.confirmation || !IsRewarded(row.confirmation->outcome)) continue;
+    const double speedup = SpeedupOf(row.confirmation->outcome);
+    if (!best || speedup > best->speedup) best = ConfirmedBest{row.task, speedup};
+  }
+}
+
+}  // namespace
 
 bool Confirmations::FinalsThrough(TimePoint now, TrainingRun& run) {
   Finals& finals = run.finals;
@@ -40,7 +52,12 @@ TrainingRun* Confirmations::On(TimePoint now, StoreAnswered& event) {
     for (const Improvement& step : row.improvements)
       if (!step.unconfirmed.empty()) AddFinalist(now, *run, row, step.unconfirmed);
   }
+  if (finals.jobs.empty()) RaiseConfirmedBest(*best, finals.best);
   finals.through = finals.jobs.empty() && !best->more;
+  if (finals.through && finals.best) {
+    run->SetConfirmedBest(*finals.best);
+    outbox_.Put(run->Change());
+  }
   if (finals.jobs.empty() && best->more) {
     finals.after = best->rows.back().task;
     finals.ask_at = now;

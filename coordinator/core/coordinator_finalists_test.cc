@@ -78,6 +78,9 @@ TEST_F(FinalistsTest, ARunIsCompleteOnceItsBestKernelWasJudgedAgain) {
   EXPECT_EQ(status.admitted_evaluations, 2);
   EXPECT_EQ(status.finished_evaluations, 2) << "it costs none of the budget";
   EXPECT_EQ(SpeedupOf(BestOf(run).confirmation->outcome), 1.1);
+  Restart();
+  EXPECT_EQ(StatusOf(run).best_speedup, 1.1) << "its screening gave 1.25";
+  EXPECT_TRUE(StatusOf(run).best_is_confirmed);
 }
 
 TEST_F(FinalistsTest, AConfirmedKernelIsOnTheLeaderboardAlsoWhenItsRunIsDeleted) {

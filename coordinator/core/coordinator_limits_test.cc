@@ -45,15 +45,17 @@ TEST_F(CoordinatorTest, AWorkerCannotEarnTokens) {
   EXPECT_EQ(StatusOf(run).finished_evaluations, 0);
 }
 
-TEST_F(CoordinatorTest, CutOffRepliesAreCountedOnceAndDurably) {
+TEST_F(CoordinatorTest, CutOffRepliesAndShortenedPromptsAreCountedOnceAndDurably) {
   const RunId run = Submit(Episodes(8));
   Registers(kAnna);
   StepsDone some = Turns(Assigned(kAnna), 1);
   std::get<Generation>(some.steps[0]).stop = GenerationStop::kLength;
+  std::get<Generation>(some.steps[0]).prompt_shortened = true;
   Says(kAnna, some);
   Says(kAnna, some);
   Restart();
   EXPECT_EQ(StatusOf(run).cut_off_replies, 1);
+  EXPECT_EQ(StatusOf(run).shortened_prompts, 1);
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include "common/model/baselines.h"
 #include "common/model/device_kind.h"
 #include "common/model/policy_kind.h"
+#include "coordinator/core/step_limits.h"
 
 namespace warpsmith {
 namespace {
@@ -115,24 +116,17 @@ Shares::Answer Dispatcher::AssignFromRun(TimePoint now, Worker& worker, Training
     if (const auto* talk = state_.learner.FindTalk(run.id()); talk != nullptr && talk->lost)
       return none;
     const auto plan = run.NextGroup(*kind);
-    if (!plan || !Spend(TenantOf(run.claim()), plan->evaluations())) return none;
+    if (!plan || !SpendQuota(state_, outbox_, TenantOf(run.claim()), plan->evaluations()))
+      return none;
     const auto device = worker.Device(run.Wish(*kind), state_.leases.Load(worker.id));
     CHECK(device.has_value(), "a group is admitted for a worker that has a device for it");
     AdmitGroup(now, run, *plan, worker.offer.devices[static_cast<size_t>(*device)]);
     job = NextEpisode(now, worker, run, *kind);
+    // A validation group may be pinned to a device model that this worker lacks.
+    if (job == nullptr) return Shares::Answer::kNotHere;
   }
   Grant(now, *job, worker, run.Wish(*kind, job->model), credit);
   return Shares::Answer::kTaken;
-}
-
-bool Dispatcher::Spend(const std::string& tenant, int64_t evaluations) {
-  Quota quota = state_.shares.QuotaOf(tenant);
-  if (quota.evaluations >= kNoLimit) return true;
-  if (quota.evaluations < evaluations) return false;
-  quota.evaluations -= evaluations;
-  state_.shares.SetQuota(tenant, quota);
-  outbox_.Put(TenantChanged{tenant, quota});
-  return true;
 }
 
 Job* Dispatcher::NextEpisode(TimePoint now, const Worker& worker, const TrainingRun& run,
@@ -157,15 +151,18 @@ void Dispatcher::AdmitGroup(TimePoint now, TrainingRun& run, const GroupPlan& pl
                             const DeviceFacts& device) {
   run.Admit(plan, device.kind);
   outbox_.Put(run.Change());
-  if (IsValidationGroup(plan.group)) outbox_.Put(run.validation.Change());
+  std::string model = device.name;
+  if (IsValidationGroup(plan.group)) {
+    model = run.validation.PinDeviceModel(model);
+    outbox_.Put(run.validation.Change());
+  }
   const auto task = run.ReadTask(plan.task);
   CHECK(task.has_value(), "a group's task is one of its run's");
   const TaskPtr shelved = state_.tasks.Put(*task);
   run.Hold(shelved);
   for (uint32_t episode = 0; episode < plan.episodes; ++episode) {
     Job& job = state_.jobs.Add(
-        EpisodePlan{{run.id(), plan.group, episode}, plan.task, plan.turns, device.name}, shelved,
-        now);
+        EpisodePlan{{run.id(), plan.group, episode}, plan.task, plan.turns, model}, shelved, now);
     outbox_.Put(JobAdded{job.id, *job.plan});
     state_.jobs.SetDeadline(job, now + state_.settings.group_deadline);
   }
@@ -222,7 +219,8 @@ void Dispatcher::SendGrant(TimePoint now, const GrantStored& grant) {
   const Job& job = *state_.jobs.Find(grant.job);
   Worker* worker = state_.workers.Find(lease->worker);
   if (worker == nullptr) return;  // silent since: its leases are taken away
-  if (worker->leaving) return lifecycle_.HandBack(now, *state_.jobs.Find(grant.job));
+  if (worker->leaving || (job.episode() && state_.runs.at(job.episode()->id.run).paused()))
+    return lifecycle_.HandBack(now, *state_.jobs.Find(grant.job));
   AssignJob assign{job.id,
                    lease->fence,
                    lease->device_index,

@@ -27,8 +27,6 @@ class Dispatcher {
   void Dispatch(TimePoint now);
   // Updates the fair shares of the queues that have changed since the last call.
   void Rank();
-  // Returns false, and spends nothing, if the tenant's quota is too small.
-  [[nodiscard]] bool Spend(const std::string& tenant, int64_t evaluations);
   // Sends an assignment that has become durable, unless its lease has ended since.
   void SendGrant(TimePoint now, const GrantStored& grant);
   // Counts the searches for a worker's next job, which measure the cost of dispatch.

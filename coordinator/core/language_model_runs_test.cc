@@ -171,5 +171,120 @@ TEST_F(LanguageModelRuns, AnEpisodeCarriesTheFormulaAndAnotherRewardIsRefused) {
   EXPECT_EQ(StatusOf(run).finished_evaluations, 0);
 }
 
+TEST_F(LanguageModelRuns, APauseAndAQuotaLimitTheStepsOfARunOnConversations) {
+  RunSpec spec = Stage();
+  spec.algorithm.objective = Objective::kSupervised;
+  spec.algorithm.batch_episodes = 4;
+  spec.budget_evaluations = 22;
+  spec.conversations = "/data/chats.parquet";
+  Ask(SetQuota{.tenant = "default", .evaluations = 13});
+  const RunId run = Submit(spec);
+  LearnerSays("lena", Weights(run, {1, 0}));
+  const auto last_step_after = [&](uint64_t step) {
+    LearnerSays("lena", TrajectoriesTaken{.run = run, .version = {1, step}});
+    return LearnerHeard<OpenGroups>("lena").back().last_step;
+  };
+  EXPECT_EQ(last_step_after(0), 2U);
+  Ask(PauseRun{run});
+  EXPECT_EQ(LearnerHeard<OpenGroups>("lena").back().last_step, 0U);
+  EXPECT_EQ(last_step_after(1), 0U);
+  Ask(PauseRun{run, false});
+  EXPECT_EQ(LearnerHeard<OpenGroups>("lena").back().last_step, 3U);
+  EXPECT_EQ(last_step_after(3), 3U);
+  EXPECT_THAT(StatusOf(run).problem,
+              testing::HasSubstr("may begin 1 more evaluations, and its next step has 4"));
+
+  Restart();
+  LearnerSays("lena", RegisterLearner{});
+  Ask(SetQuota{.tenant = "default", .cap = 0, .evaluations = 100});
+  EXPECT_EQ(last_step_after(3), 3U);
+  Ask(SetQuota{.tenant = "default", .cap = 1});
+  EXPECT_EQ(last_step_after(5), 6U);
+  EXPECT_EQ(std::get<TenantStatus>(Ask(SetQuota{.tenant = "default"})).quota.evaluations, 90);
+}
+
+TEST_F(LanguageModelRuns, APauseRecallsEpisodesAndBlamesNeitherThemNorTheirWorker) {
+  const RunId run = Submit(Stage());
+  LearnerSays("lena", Weights(run, {1, 0}));
+  const AssignJob job = Assigned(kAnna);
+  Ask(PauseRun{run});
+  EXPECT_EQ(LearnerHeard<OpenGroups>("lena").back().last_step, 0U);
+  EXPECT_THAT(Heard<RecallJob>(kAnna), testing::ElementsAre(RecallJob{job.job, job.fence}));
+  Says(kAnna, Progress{job.job, job.fence});
+  EXPECT_EQ(Heard<RecallJob>(kAnna).size(), 1U) << "the first one may have been lost";
+  Says(kAnna, JobFailed{.job = job.job, .fence = job.fence, .recalled = true});
+  PassInTouch(3);
+  EXPECT_TRUE(Heard<AssignJob>(kAnna).empty());
+  Ask(PauseRun{run, false});
+  EXPECT_FALSE(LearnerHeard<OpenGroups>("lena").back().last_step);
+  EXPECT_EQ(Assigned(kAnna).job, job.job);
+}
+
+TEST_F(LanguageModelRuns, AKeyReturnsItsRunOnlyForTheSameSubmission) {
+  RunSpec spec = Stage();
+  spec.digest = "first";
+  const RunId run = Submit(spec);
+  Ask(CancelRun{run});
+  Restart();
+  EXPECT_EQ(Submit(spec), run);
+  spec.digest = "edited";
+  EXPECT_THAT(std::get<RequestFailed>(Ask(SubmitRun{"key", spec})).why,
+              testing::HasSubstr("other settings or tasks"));
+}
+
+TEST_F(LanguageModelRuns, ARunFailsIfAnyRunBehindItsWeightsTrainedOnAHeldOutTask) {
+  RunSpec leaky = WithValidation(Stage(), 1);
+  leaky.validation.reset();
+  leaky.validation_suites.clear();
+  const auto ended = [&](RunSpec spec, RunId start) {
+    spec.policy_settings["start_run"] = std::to_string(start.value());
+    const RunId run = Submit(spec, std::to_string(calls));
+    PassInTouch(2);
+    Ask(CancelRun{run});
+    return StatusOf(run);
+  };
+  const RunId first = ended(leaky, {}).run;
+  const RunId second = ended(Stage(), first).run;
+  const RunStatus third = ended(WithValidation(Stage(), 1), second);
+  EXPECT_EQ(third.state, RunState::kFailed);
+  EXPECT_THAT(third.problem, testing::HasSubstr("run 1, which trained on a held-out task"));
+  EXPECT_FALSE(LearnerWasToldOf(third.run));
+
+  const RunId clean = ended(WithValidation(Stage(), 1), {}).run;
+  EXPECT_TRUE(LearnerWasToldOf(ended(WithValidation(Stage(), 1), clean).run));
+
+  Ask(DeleteRun{first});
+  const RunStatus unchecked = ended(WithValidation(Stage(), 1), second);
+  EXPECT_TRUE(LearnerWasToldOf(unchecked.run));
+  EXPECT_THAT(unchecked.problem, testing::HasSubstr("the deleted run 1"));
+}
+
+TEST_F(LanguageModelRuns, AllValidationRoundsUseTheDeviceModelOfTheFirst) {
+  const auto joins = [&](const WorkerId& worker, const char* model) {
+    Says(worker, RegisterWorker{.devices = {{.kind = DeviceKind::kCuda, .name = model}},
+                                .policies = {"trained_llm"},
+                                .credits = 1});
+  };
+  joins(kAnna, "H200");
+  RunSpec spec = WithValidation(Stage(), 1);
+  spec.policy_settings["tuning"] = "full";
+  const RunId run = Submit(spec);
+  LearnerSays("lena", Weights(run, {1, 0}));
+  const AssignJob training = Assigned(kAnna);
+  LearnerSays("lena", ValidateWeights{run, {1, 0}});
+  Finishes(kAnna, training, {1, 0});
+  const AssignJob first = Assigned(kAnna);
+  joins(kBert, "A100");
+  Finishes(kAnna, first, {1, 0});
+  Finishes(kAnna, Assigned(kAnna), {1, 0});
+  LearnerSays("lena", Weights(run, {1, 1}));
+  LearnerSays("lena", ValidateWeights{run, {1, 1}});
+  for (int task = 0; task < 2; ++task) Finishes(kAnna, Assigned(kAnna), {1, 1});
+  EXPECT_TRUE(Heard<AssignJob>(kBert).empty());
+  const ValidationRound latest = *StatusOf(run).validation->latest;
+  EXPECT_EQ(latest.number, 2U);
+  EXPECT_EQ(latest.device_model, "H200");
+}
+
 }  // namespace
 }  // namespace warpsmith

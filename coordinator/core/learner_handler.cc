@@ -100,6 +100,11 @@ void LearnerHandler::On(TimePoint now, LearnerSaid& event) {
     } else if constexpr (std::is_same_v<Message, TrajectoriesTaken>) {
       const auto live = state_.live.find(message.run);
       if (live == state_.live.end() || outbox_.StoreStands()) return;
+      if (TrainingRun& run = *live->second; run.trains_on_conversations()) {
+        uint64_t& step = state_.learner.Confirm(message.run).step;
+        step = std::max(step, message.version.step);
+        return notifier_.SendStepLimit(now, run);
+      }
       // If the step's announcement was lost, groups in these places would start with old weights.
       if (message.version > live->second->line.newest()) return;
       live->second->ledger.Take(message.watermark);
@@ -317,7 +322,11 @@ void LearnerHandler::OnLearner(TimePoint now, CheckpointDurable& message) {
   const RunId id = message.run;
   state_.jobs.Touch(id);
   const uint64_t below = std::min(message.watermark.below, run->ledger.base());
-  const bool has_discards = !marks.empty() && !message.report.discards.empty();
+  // A step on conversations consumes no episodes, so its number shows whether it is new.
+  const bool is_new = run->trains_on_conversations() ? message.report.step > run->supervised_step()
+                                                     : !marks.empty();
+  const bool has_discards =
+      is_new && (!message.report.discards.empty() || message.report.skipped_samples > 0);
   if (has_discards) run->CountDiscards(message.report);
   const bool lacks_gradient = run->CountMissingGradient(message.report, !marks.empty());
   const bool measured = state_.throughput.OnReport(*run, message);
@@ -341,7 +350,7 @@ void LearnerHandler::OnLearner(TimePoint now, RunTrained& message) {
   lifecycle_.SettleRun(now, *run);
 }
 
-void LearnerHandler::OnLearner(TimePoint, RunWaits& message) {
+void LearnerHandler::OnLearner(TimePoint now, RunWaits& message) {
   TrainingRun* run = state_.FindRun(message.run);
   if (run == nullptr || !run->live()) {
     outbox_.Durably(SendLearner{state_.learner.peer(), ForgetRun{message.run}});
@@ -358,6 +367,7 @@ void LearnerHandler::OnLearner(TimePoint, RunWaits& message) {
     if (run->paused()) return;
     run->SetPaused(true);
     outbox_.Put(run->Change());
+    lifecycle_.ApplyPause(now, *run);
     state_.jobs.Touch(message.run);
     outbox_.Say("run_paused", {{"run", std::to_string(message.run.value())}});
   } else if (talk.awaits_resume && !run->paused()) {

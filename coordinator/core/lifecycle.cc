@@ -79,6 +79,27 @@ void Lifecycle::HandBack(TimePoint now, Job& job) {
   outbox_.Put(job.Change());
 }
 
+void Lifecycle::StartRunsChecked(TimePoint now, const RunStatus& verdict) {
+  TrainingRun* run = state_.FindRun(verdict.run);
+  if (run == nullptr || !run->live() || std::exchange(run->start_runs_checked, true)) return;
+  if (verdict.state == RunState::kFailed)
+    return AbandonRun(now, *run, RunState::kFailed, verdict.problem);
+  if (run->Change().problem.find(verdict.problem) == std::string::npos) {
+    run->Note(verdict.problem);
+    outbox_.Put(run->Change());
+  }
+  state_.learner.Talk(run->id()).told.reset();
+  notifier_.TellLearner(now, *run);
+}
+
+void Lifecycle::ApplyPause(TimePoint now, TrainingRun& run) {
+  notifier_.SendStepLimit(now, run);
+  if (!run.paused()) return;
+  for (const JobId id : state_.jobs.OfRun(run.id()))
+    if (const Lease* lease = state_.leases.Find(id); lease != nullptr && lease->confirmed())
+      outbox_.Durably(SendWorker{lease->worker, RecallJob{id, lease->fence}});
+}
+
 void Lifecycle::Quarantine(TimePoint now, Job& job, uint32_t index, const std::string& why) {
   const std::string id = std::to_string(job.id.value());
   const std::string what = "in quarantine: " + std::to_string(job.failures) +

@@ -37,6 +37,10 @@ class Lifecycle {
                    InfrastructureKind kind = InfrastructureKind::kWorkerLost);
   // Queues the job again without counting a failure.
   void HandBack(TimePoint now, Job& job);
+  // Lets the learner start the run, or fails it, by the result of CheckStartRuns.
+  void StartRunsChecked(TimePoint now, const RunStatus& verdict);
+  // Applies a pause or its end to the learner and to the episodes that workers hold.
+  void ApplyPause(TimePoint now, TrainingRun& run);
 
   void FinishJob(TimePoint now, Job& job);
   // Cancels an evaluation job.

@@ -49,6 +49,7 @@ std::optional<ClientReply> OperatorHandler::AnswerTo(TimePoint now, const Client
     run.SetPaused(request.paused, !asked.call.as_submitter);
     outbox_.Say(request.paused ? "run_paused" : "run_goes_on",
                 {{"run", std::to_string(run.id().value())}});
+    lifecycle_.ApplyPause(now, run);
     if (request.paused) return;
     // The time that it stood still is nobody's fault.
     for (const JobId id : state_.jobs.OfRun(run.id()))

@@ -70,6 +70,12 @@ struct RunAdded {
   std::string owner = {};
   bool operator==(const RunAdded&) const = default;
 };
+// The fastest of a run's confirmed kernels. The speed-up is 0 if all failed their confirmation.
+struct ConfirmedBest {
+  TaskId task;
+  double speedup = 0;
+  bool operator==(const ConfirmedBest&) const = default;
+};
 // With the first one that ends the run its episodes, its ledger and its line are final: no record
 // about them follows.
 struct RunChanged {
@@ -89,6 +95,9 @@ struct RunChanged {
   StepsWithoutGradient steps_without_gradient = {};
   bool paused_by_operator = false;  // A submitter cannot resume the run.
   std::optional<RunThroughput> throughput = std::nullopt;
+  std::optional<ConfirmedBest> confirmed_best = std::nullopt;
+  int64_t shortened_prompts = 0;
+  int64_t skipped_samples = 0;
   bool live() const { return state == RunState::kRunning || state == RunState::kFinishing; }
   bool operator==(const RunChanged&) const = default;
 };

@@ -150,7 +150,7 @@ void ResultHandler::Take(TimePoint now, Worker& worker, EvaluationResult& messag
     lifecycle_.FailAttempt(now, *job, Describe(Outcome(job->last_failure)), job->last_failure.kind);
   };
   if (const auto* trouble = std::get_if<Infrastructure>(&message.evaluation.outcome);
-      trouble != nullptr && WhyBadTask(message.evaluation.outcome).empty() &&
+      trouble != nullptr && WhyBadTask(message.evaluation.outcome).empty() && !trouble->provoked &&
       !IsUnsupportedCode(*trouble) && !IsMissingPart(*trouble)) {
     // Nobody's fault, so it is tried again elsewhere: the attempt has failed once nothing else of
     // it is to come.

@@ -92,10 +92,15 @@ bool TrainingRun::Spend(const std::vector<Step>& steps) {
     return generation != nullptr && generation->stop == GenerationStop::kLength;
   });
   changed_.cut_off_replies += cut_off;
+  const int64_t shortened = std::ranges::count_if(steps, [](const Step& step) {
+    const auto* generation = std::get_if<Generation>(&step);
+    return generation != nullptr && generation->prompt_shortened;
+  });
+  changed_.shortened_prompts += shortened;
   for (const Step& step : steps) Count(step, changed_.spent);
   if (const std::string limit = LimitReached(); !reached && !limit.empty())
     Note("ended by its budget: " + limit);
-  return changed_.spent != before || cut_off > 0;
+  return changed_.spent != before || cut_off > 0 || shortened > 0;
 }
 
 bool TrainingRun::CountStep(const StepReport& report) {
@@ -118,6 +123,7 @@ bool TrainingRun::CountStep(const StepReport& report) {
 
 void TrainingRun::CountDiscards(const StepReport& report) {
   for (const DiscardCount& count : report.discards) AddDiscards(count, changed_.discards);
+  changed_.skipped_samples += std::max(report.skipped_samples, 0);
 }
 
 bool TrainingRun::CountMissingGradient(const StepReport& report, bool consumes_anew) {
@@ -126,6 +132,16 @@ bool TrainingRun::CountMissingGradient(const StepReport& report, bool consumes_a
     return false;
   steps = {.count = steps.count + 1, .last_step = report.step, .why = report.no_gradient};
   return true;
+}
+
+uint64_t TrainingRun::admitted_steps() const {
+  const int64_t batch = spec().algorithm.batch_episodes;
+  return static_cast<uint64_t>((changed_.admitted_evaluations + batch - 1) / batch);
+}
+
+int64_t TrainingRun::NextStepCost() const {
+  if (!trains_on_conversations()) return 0;
+  return ConversationsAfter(spec(), admitted_steps() + 1) - changed_.admitted_evaluations;
 }
 
 std::vector<OpenGroup> TrainingRun::OpenTrainingGroups() const {
@@ -361,8 +377,10 @@ RunStatus TrainingRun::Status() const {
   status.version = training.newest;
   if (trains_on_conversations())
     status.conversations_trained = ConversationsAfter(spec(), training.newest.step);
-  status.best_speedup = counters_.best_speedup;
-  status.best_task = counters_.best_task;
+  const std::optional<ConfirmedBest>& confirmed = changed_.confirmed_best;
+  status.best_speedup = confirmed ? confirmed->speedup : counters_.best_speedup;
+  status.best_task = confirmed ? confirmed->task : counters_.best_task;
+  status.best_is_confirmed = confirmed.has_value();
   status.started_at_ms = added_.started_at_ms;
   status.ended_at_ms = changed_.ended_at_ms;
   status.problem = changed_.problem;
@@ -371,6 +389,8 @@ RunStatus TrainingRun::Status() const {
   status.spent = changed_.spent;
   status.limits = spec().limits;
   status.cut_off_replies = changed_.cut_off_replies;
+  status.shortened_prompts = changed_.shortened_prompts;
+  status.skipped_samples = changed_.skipped_samples;
   status.discards = changed_.discards;
   status.steps_without_gradient = changed_.steps_without_gradient;
   status.throughput = changed_.throughput;

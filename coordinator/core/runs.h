@@ -46,6 +46,7 @@ struct Finals {
   TimePoint ask_at{};    // ... and is asked again then
   TaskId after;          // The tasks up to this one are done.
   bool through = false;
+  std::optional<ConfirmedBest> best = {};  // of the tasks that are done
 };
 
 // Returns the name of the language model that the run trains, which may be empty.
@@ -104,7 +105,7 @@ class TrainingRun {
 
   // The budget allows nothing more.
   bool spent() const {
-    if (trains_on_conversations() && line.newest().step >= ConversationSteps(spec())) return true;
+    if (trains_on_conversations()) return line.newest().step >= ConversationSteps(spec());
     return changed_.admitted_evaluations >= spec().budget_evaluations || !LimitReached().empty();
   }
   // Which limit beside its evaluations, in words; empty: none.
@@ -116,6 +117,7 @@ class TrainingRun {
   bool CountStep(const StepReport& report);
   // Takes the discards of a step that was not reported before.
   void CountDiscards(const StepReport& report);
+  [[nodiscard]] uint64_t supervised_step() const { return changed_.supervised.step; }
   // Counts the step if it had no gradient, and returns whether it did so. `consumes_anew` is true
   // if the report gave an episode its fate, so that it cannot be a retransmission.
   bool CountMissingGradient(const StepReport& report, bool consumes_anew);
@@ -123,6 +125,12 @@ class TrainingRun {
     return changed_.throughput;
   }
   void SetThroughput(RunThroughput measured) { changed_.throughput = std::move(measured); }
+  void SetConfirmedBest(const ConfirmedBest& best) { changed_.confirmed_best = best; }
+  // A run on conversations is admitted one step at a time, and a conversation costs one evaluation.
+  [[nodiscard]] uint64_t admitted_steps() const;
+  // Returns the cost of the next such step, or 0 if all are admitted.
+  [[nodiscard]] int64_t NextStepCost() const;
+  void AdmitStep() { changed_.admitted_evaluations += NextStepCost(); }
   // Returns the name of the language model that the run trains, which may be empty.
   [[nodiscard]] const std::optional<std::string>& trained_model() const { return trained_model_; }
   // Returns nothing until a worker has reported the servers of that model.
@@ -182,6 +190,7 @@ class TrainingRun {
   VersionLine line;
   Finals finals;
   ValidationRounds validation;
+  bool start_runs_checked = false;  // The store has found no held-out task in them (start_runs.h).
 
  private:
   std::vector<DeviceKind> KindsWithTasks() const;

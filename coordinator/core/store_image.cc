@@ -15,6 +15,7 @@
 #include "coordinator/core/ledger.h"
 #include "coordinator/core/puct.h"
 #include "coordinator/core/request_failures.h"
+#include "coordinator/core/start_runs.h"
 #include "coordinator/core/tenant_views.h"
 #include "coordinator/core/training_samples.h"
 
@@ -342,6 +343,13 @@ ClientReply StoreImage::Query(const QueryStore& query) const {
     return SamplesOf(*ask);
   if (const auto* ask = std::get_if<GetTrainingSamples>(&query.call.request))
     return TrainingSamplesOf(*ask, query.status.state);
+  if (const auto* ask = std::get_if<GetRun>(&query.call.request)) {
+    const auto verdict = CheckStartRuns(ask->run, [&](RunId id) {
+      const auto run = runs_.find(id);
+      return run == runs_.end() ? std::nullopt : std::optional(run->second.added);
+    });
+    return verdict ? ClientReply(*verdict) : FailureReply(verdict.error());
+  }
   return JobOf(query);
 }
 

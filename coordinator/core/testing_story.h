@@ -66,7 +66,8 @@ class CoordinatorTest : public testing::Test {
   // To the core's question who its finalists are. Most stories end with their episodes: for them
   // the store has seen nothing correct.
   StoreAnswered Answered(const QueryStore& query) {
-    if (judges_again) return {{query.call.id, image.Query(query)}};
+    if (judges_again || std::holds_alternative<GetRun>(query.call.request))
+      return {{query.call.id, image.Query(query)}};
     return {{query.call.id, BestTable{query.status.run, {}}}};
   }
   Stored MakeDurable() {

@@ -1,5 +1,8 @@
 #include "coordinator/core/training_notifier.h"
 
+#include "coordinator/core/start_runs.h"
+#include "coordinator/core/step_limits.h"
+
 namespace warpsmith {
 
 void TrainingNotifier::AnnounceTo(TimePoint now, Worker& worker, RunId run) {
@@ -43,7 +46,8 @@ void TrainingNotifier::SendOpenGroups(const TrainingRun& run) {
                     .end_seq = run.ledger.end(),
                     .staleness = static_cast<uint32_t>(run.staleness()),
                     .epoch = state_.epoch,
-                    .number = ++group_reports_};
+                    .number = ++group_reports_,
+                    .last_step = LastAllowedStep(run)};
   const std::set<GroupId>& without_worker = state_.learner.Talk(run.id()).without_worker;
   for (OpenGroup& open : report.open) open.lacks_worker = without_worker.contains(open.group);
   outbox_.Durably(SendLearner{state_.learner.peer(), std::move(report)});
@@ -54,7 +58,14 @@ void TrainingNotifier::EpisodeEnded(TimePoint now, const TrainingRun& run, Group
     SendOpenGroups(run);
 }
 
-void TrainingNotifier::RepeatOpenGroups(TimePoint now, const TrainingRun& run) {
+void TrainingNotifier::SendStepLimit(TimePoint now, TrainingRun& run) {
+  if (!AwaitsGroupsOf(now, run)) return;
+  AdmitSteps(state_, outbox_, run);
+  SendOpenGroups(run);
+}
+
+void TrainingNotifier::RepeatOpenGroups(TimePoint now, TrainingRun& run) {
+  if (run.trains_on_conversations()) return SendStepLimit(now, run);
   if (run.ledger.drained() || !AwaitsGroupsOf(now, run)) return;
   std::set<GroupId>& without_worker = state_.learner.Talk(run.id()).without_worker;
   const std::set<GroupId> before = std::exchange(without_worker, {});
@@ -88,6 +99,11 @@ void TrainingNotifier::TellLearner(TimePoint now, TrainingRun& run) {
   if (!train && !close) return;
   talk.told = now;
   if (!state_.learner.alive(now)) return;
+  if (!run.start_runs_checked && run.awaits_first_weights() && ValidatesAfterStartRun(run.spec())) {
+    if (!outbox_.StoreStands())
+      outbox_.Durably(QueryStore{.call = {0, GetRun{run.id()}}, .status = run.Status()});
+    return;
+  }
   if (train)
     outbox_.Durably(
         SendLearner{state_.learner.peer(), TrainRun{run.id(), run.spec(), StreamOf(run.id())}});

@@ -22,7 +22,9 @@ class TrainingNotifier {
   void EpisodeEnded(TimePoint now, const TrainingRun& run, GroupId group);
   // Repeats that message. It also marks the groups that have had no worker for a lease period while
   // later ones exist, so that a lost worker cannot stall the run.
-  void RepeatOpenGroups(TimePoint now, const TrainingRun& run);
+  void RepeatOpenGroups(TimePoint now, TrainingRun& run);
+  // Admits the steps that are due, and sends the learner the run's limit (step_limits.h).
+  void SendStepLimit(TimePoint now, TrainingRun& run);
   // Announces the run's newest weights, unless the worker already uses them.
   void AnnounceTo(TimePoint now, Worker& worker, RunId run);
 

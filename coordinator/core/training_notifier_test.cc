@@ -72,10 +72,12 @@ TEST_F(OpenGroupsTest, TheStatusCountsARepeatedReportOfDiscardsOnceAndKeepsIt) {
   FinishGroup(0);
   CheckpointDurable step = Checkpoint(run_, {1, 1}, {}, {0, 1, 2, 3});
   step.report.discards = {{.task = TaskId("small/add"), .max_reply_tokens = 64, .stale = 2}};
+  step.report.skipped_samples = 3;
   LearnerSays("lena", step);
   LearnerSays("lena", step);
   Restart();
   EXPECT_EQ(StatusOf(run_).discards, step.report.discards);
+  EXPECT_EQ(StatusOf(run_).skipped_samples, 3);
 }
 
 TEST_F(OpenGroupsTest, TheStatusCountsARepeatedStepWithoutAGradientOnceAndKeepsIt) {

@@ -135,7 +135,8 @@ bool ValidationRounds::Start(const ValidateWeights& request, const VersionLine& 
   rounds_.push_back({.number = static_cast<uint32_t>(rounds_.size() + 1),
                      .version = request.version,
                      .fast_threshold = settings_->fast_threshold,
-                     .best_round = FindComplete(request.best_round) ? request.best_round : 0});
+                     .best_round = FindComplete(request.best_round) ? request.best_round : 0,
+                     .device_model = rounds_.empty() ? "" : rounds_.back().device_model});
   running_totals_ = RoundTotals(settings_->fast_threshold);
   return true;
 }
@@ -150,6 +151,12 @@ void ValidationRounds::AdmitTask(size_t tasks) {
   CHECK(NextTask(tasks).has_value(), "a round admits each task once");
   ++rounds_.back().tasks;
   rounds_.back().episodes = static_cast<int64_t>(tasks) * settings_->samples;
+}
+
+const std::string& ValidationRounds::PinDeviceModel(const std::string& offered) {
+  std::string& model = rounds_.back().device_model;
+  if (model.empty()) model = offered;
+  return model;
 }
 
 void ValidationRounds::Score(const StepsAccepted& accepted) {

@@ -48,6 +48,8 @@ class ValidationRounds {
   // Returns the position of the next task to admit, of `tasks` in all.
   [[nodiscard]] std::optional<uint32_t> NextTask(size_t tasks) const;
   void AdmitTask(size_t tasks);
+  // Returns the device model of the running round. The run's first task sets it to `offered`.
+  [[nodiscard]] const std::string& PinDeviceModel(const std::string& offered);
   // Adds accepted steps of the running round to its scores.
   void Score(const StepsAccepted& accepted);
   // Returns the message for the learner if this was the round's last episode.

@@ -7,6 +7,7 @@
 #include "common/model/device_filter.h"
 #include "common/model/device_kind.h"
 #include "common/model/worker_parts.h"
+#include "coordinator/core/step_limits.h"
 #include "coordinator/core/waits.h"
 
 namespace warpsmith {
@@ -268,12 +269,13 @@ std::vector<Wait> WaitReasons::WaitsOf(TimePoint now, const TrainingRun& run) co
   const auto kind = eligibility_.KindFor(run);
   const auto next = kind ? run.NextGroup(*kind) : std::nullopt;
   const std::string tenant = TenantOf(run.claim());
-  if (const int64_t left = state_.shares.QuotaOf(tenant).evaluations;
-      !queued && next && next->evaluations() > left)
+  const bool needs_step = !next && NeedsStep(state_, run);
+  const int64_t cost = needs_step ? run.NextStepCost() : next ? next->evaluations() : 0;
+  if (const int64_t left = state_.shares.QuotaOf(tenant).evaluations; !queued && cost > left)
     waits.push_back({WaitReason::kQuota,
                      "tenant " + tenant + " may begin " + std::to_string(left) +
-                         " more evaluations, and its next group has " +
-                         std::to_string(next->evaluations()),
+                         " more evaluations, and its next " + (needs_step ? "step" : "group") +
+                         " has " + std::to_string(cost),
                      "`warpsmith quota " + tenant + " --evaluations N` allows more"});
   if (!run.spent() && run.running_episodes() == 0 && run.validation.running() == nullptr &&
       run.limit() != AdmissionLimit::kNone)

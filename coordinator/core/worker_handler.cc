@@ -161,7 +161,10 @@ void WorkerHandler::OnWorker(TimePoint now, Worker& worker, Progress& message) {
   if (!state_.leases.Renew(message.job, message.fence, worker.id, now))
     return outbox_.Emit(SendWorker{worker.id, CancelJob{message.job, message.fence}});
   Job& job = *state_.jobs.Find(message.job);
-  if (job.episode() == nullptr || message.extra_time <= Duration()) return;
+  if (job.episode() == nullptr) return;
+  if (state_.runs.at(job.episode()->id.run).paused())
+    outbox_.Emit(SendWorker{worker.id, RecallJob{message.job, message.fence}});
+  if (message.extra_time <= Duration()) return;
   state_.leases.AllowExtraTime(job.id, std::min(message.extra_time, kLongestReplyTimeout));
   // The group's deadline keeps its distance from the attempt's.
   const TimePoint group_deadline = state_.leases.Find(job.id)->total_deadline +
@@ -191,6 +194,7 @@ void WorkerHandler::OnWorker(TimePoint now, Worker& worker, JobFailed& message) 
   const Lease* lease = state_.leases.Find(message.job);
   if (lease == nullptr || lease->worker != worker.id || lease->fence != message.fence) return;
   Job& job = *state_.jobs.Find(message.job);
+  if (message.recalled) return lifecycle_.HandBack(now, job);
   if (message.handed_back) {
     outbox_.Say("job_handed_back",
                 {{"worker", worker.id.value()}, {"job", std::to_string(job.id.value())}});

@@ -14,6 +14,7 @@
 #include "coordinator/core/finalists.h"
 #include "coordinator/core/improvements.h"
 #include "coordinator/core/request_failures.h"
+#include "coordinator/core/start_runs.h"
 #include "coordinator/core/tenant_views.h"
 #include "coordinator/shell/sqlite_blobs.h"
 #include "coordinator/shell/sqlite_leaderboard.h"
@@ -394,6 +395,13 @@ Result<JobList> EndedJobsOf(Database& db, const ListJobs& ask, const std::string
   return page.Read([&](const GetJob& job) { return JobOf(db, {.call = {.request = job}}); });
 }
 
+Result<std::optional<RunAdded>> ReadRunWithTasks(Database& db, RunId run) {
+  ASSIGN_OR_RETURN(RunSpec spec, ReadSpec(db, run));
+  if (spec == RunSpec()) return std::nullopt;
+  ASSIGN_OR_RETURN(RunPacks packs, ReadTaskPacks(db, spec));
+  return RunAdded{.run = run, .spec = std::move(spec), .packs = std::move(packs)};
+}
+
 }  // namespace
 
 Result<ClientReply> AnswerQuery(Database& database, const QueryStore& query) {
@@ -419,6 +427,8 @@ Result<ClientReply> AnswerQuery(Database& database, const QueryStore& query) {
     ASSIGN_OR_RETURN(StepsPage page, StepsOf(database, *ask));
     return page;
   }
+  if (const auto* ask = std::get_if<GetRun>(&query.call.request))
+    return CheckStartRuns(ask->run, [&](RunId run) { return ReadRunWithTasks(database, run); });
   return JobOf(database, query);
 }
 

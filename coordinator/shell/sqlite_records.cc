@@ -32,18 +32,19 @@ Status Write(Database& db, const RunAdded& record) {
       record.run.value(), record.key, record.spec.name, record.started_at_ms, record.owner);
 }
 
-// Returns the column `supervised`, which also holds any run's discards, throughput and steps
-// without a gradient.
+// Returns the column `supervised`, which also holds the figures of any run that have no column.
 std::string TrainingProgressJson(const RunChanged& record) {
   const bool lacked_gradient = record.steps_without_gradient.count > 0;
-  if (record.supervised.step == 0 && record.discards.empty() && !lacked_gradient &&
-      !record.throughput)
-    return "";
+  const Json nothing = ToJson(SupervisedProgress{});
   Json progress = ToJson(record.supervised);
+  if (const auto& best = record.confirmed_best)
+    progress.update({{"confirmed_task", best->task.value()}, {"confirmed_speedup", best->speedup}});
   if (!record.discards.empty()) progress["discards"] = ToJson(record.discards);
   if (lacked_gradient) progress["steps_without_gradient"] = ToJson(record.steps_without_gradient);
   if (record.throughput) progress["throughput"] = ToJson(*record.throughput);
-  return JsonLine(progress);
+  if (record.shortened_prompts > 0) progress["shortened_prompts"] = record.shortened_prompts;
+  if (record.skipped_samples > 0) progress["skipped_samples"] = record.skipped_samples;
+  return progress == nothing ? "" : JsonLine(progress);
 }
 
 Status Write(Database& db, const RunChanged& record) {

@@ -241,6 +241,14 @@ Status ReadRuns(Database& db, Snapshot& snapshot) {
         if (RunThroughput throughput;
             progress.contains("throughput") && FromJson(progress["throughput"], throughput))
           run.changed.throughput = std::move(throughput);
+        if (ConfirmedBest best; progress.contains("confirmed_task") &&
+                                FromJson(progress["confirmed_task"], best.task) &&
+                                FromJson(progress["confirmed_speedup"], best.speedup))
+          run.changed.confirmed_best = std::move(best);
+        if (progress.contains("shortened_prompts"))
+          (void)FromJson(progress["shortened_prompts"], run.changed.shortened_prompts);
+        if (progress.contains("skipped_samples"))
+          (void)FromJson(progress["skipped_samples"], run.changed.skipped_samples);
         (void)FromJson(progress, run.changed.supervised);
         snapshot.runs.push_back(std::move(run));
         return {};

@@ -166,6 +166,18 @@ TEST_F(StoredRunsTest, ARunsStepsWithoutAGradientSurviveARestart) {
   StartAgreesWithTheModel();
 }
 
+TEST_F(StoredRunsTest, ARunsShortenedPromptsAndSkippedSamplesSurviveARestart) {
+  PutRun(kFirst, 1);
+  Write({RunChanged{.run = kFirst, .shortened_prompts = 5, .skipped_samples = 3}});
+  StartAgreesWithTheModel();
+}
+
+TEST_F(StoredRunsTest, ARunsConfirmedBestSurvivesARestart) {
+  PutRun(kFirst, 1);
+  Write({RunChanged{.run = kFirst, .confirmed_best = ConfirmedBest{TaskId("small/add"), 1.0 / 3}}});
+  StartAgreesWithTheModel();
+}
+
 TEST_F(StoredRunsTest, ADamagedCheckpointIsFoundAndHidesNoOther) {
   PutRun(kFirst, 2);
   FlipABit("checkpoints");

@@ -87,6 +87,20 @@ TEST_F(StoredPacksTest, ARestartRestoresPacksAndLearningProgress) {
   EXPECT_EQ(Start()->runs, image.BeginEpoch().runs);
 }
 
+TEST_F(StoredPacksTest, AHeldOutTaskIsFoundInThePacksOfAnEndedStartRun) {
+  AddRun(first, RunOfManyTasks(200));
+  Write({RunChanged{.run = first, .state = RunState::kCancelled}});
+  RunSpec spec = RunOfManyTasks(1);
+  spec.policy = "trained_llm";
+  spec.policy_settings["start_run"] = "1";
+  spec.validation.emplace();
+  spec.validation_suites = {"many"};
+  AddRun(second, spec);
+  const auto verdict = std::get<RunStatus>(Ask(second, GetRun{second}));
+  EXPECT_EQ(verdict.state, RunState::kFailed);
+  EXPECT_THAT(verdict.problem, testing::HasSubstr("many/t0 is also a training task"));
+}
+
 TEST_F(StoredPacksTest, RunsSharePacksUntilTheLastOneIsDeleted) {
   AddRun(first, RunOfManyTasks(200));
   AddRun(second, RunOfManyTasks(200));

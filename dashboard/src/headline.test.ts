@@ -3,7 +3,7 @@ import test from "node:test";
 import { headlineOf } from "./headline";
 import type { BestRow } from "./records";
 
-const run = { best_speedup: 1.82, best_task: "lucky" };
+const run = { best_speedup: 1.82, best_task: "lucky", best_is_confirmed: false };
 const row = (task: string, outcome?: object) => ({ task, confirmation: outcome ? { outcome } : null }) as BestRow;
 const correct = (speedup: number, comparison = "faster") => ({ correct: { speedup, measurements: [{ baseline: "eager", comparison }] } });
 
@@ -19,7 +19,8 @@ test("a tie is labelled", () => {
 test("a figure without a verdict is labelled as screened", () => {
   const rows = [row("lucky"), row("lost", { infrastructure: {} })];
   assert.deepEqual(headlineOf(run, rows), { speedup: 1.82, task: "lucky", status: "screened" });
-  assert.equal(headlineOf({ best_speedup: 0, best_task: "" }, []).status, "");
+  assert.equal(headlineOf({ ...run, best_speedup: 0 }, []).status, "");
+  assert.equal(headlineOf({ ...run, best_is_confirmed: true }, []).status, "confirmed");
 });
 
 test("a failed confirmation withdraws the screened figure", () => {

@@ -14,7 +14,7 @@ function isTie({ outcome }: Evaluation) {
 
 // Returns the highest confirmed speed-up. The best screening is the maximum of many noisy measurements, so it is returned
 // only while no confirmation has a verdict. An infrastructure failure is no verdict.
-export function headlineOf(run: Pick<RunStatus, "best_speedup" | "best_task">, rows: BestRow[]): Headline {
+export function headlineOf(run: Pick<RunStatus, "best_speedup" | "best_task" | "best_is_confirmed">, rows: BestRow[]): Headline {
   let best: Headline | undefined;
   for (const { task, confirmation } of rows) {
     if (!confirmation || "infrastructure" in confirmation.outcome) continue;
@@ -23,6 +23,7 @@ export function headlineOf(run: Pick<RunStatus, "best_speedup" | "best_task">, r
     const status = speedup <= 0 ? "failed confirmation" : isTie(confirmation) ? "confirmed, tie with eager" : "confirmed";
     best = { speedup, task, status };
   }
-  const screened = run.best_speedup ?? 0;
-  return best ?? { speedup: screened, task: run.best_task, status: screened > 0 ? "screened" : "" };
+  const speedup = run.best_speedup ?? 0;
+  const [timed, untimed] = run.best_is_confirmed ? (["confirmed", "failed confirmation"] as const) : (["screened", ""] as const);
+  return best ?? { speedup, task: run.best_task, status: speedup > 0 ? timed : untimed };
 }

@@ -371,6 +371,7 @@ export interface Generation {
   refusal: string;
   copies_shown_kernel: boolean;
   parent: ParentKernel | null;
+  prompt_shortened: boolean;
 }
 
 export interface GpuState {
@@ -406,6 +407,7 @@ export interface Improvement {
 export interface Infrastructure {
   kind: "worker_lost" | "device_lost" | "device_sick" | "driver" | "disk" | "clocks_unverified" | "too_noisy" | "unsupported_architecture" | "out_of_memory" | "internal" | "bad_task";
   detail: string;
+  provoked: boolean;
 }
 
 export interface Init {
@@ -564,6 +566,7 @@ export interface Measurement {
   candidate_joules: number | null;
   baseline_joules: number | null;
   fixed_us: number | null;
+  unsteady: boolean;
 }
 
 export interface MissingBaseline {
@@ -720,6 +723,7 @@ export interface RunSpec {
   validation_suites: string[];
   reward_formula: string;
   conversations: string;
+  digest: string;
 }
 
 export interface RunStatus {
@@ -758,6 +762,9 @@ export interface RunStatus {
   discards: DiscardCount[];
   steps_without_gradient: StepsWithoutGradient;
   throughput: RunThroughput | null;
+  best_is_confirmed: boolean;
+  shortened_prompts: number;
+  skipped_samples: number;
 }
 
 export interface RunThroughput {
@@ -1078,6 +1085,7 @@ export interface ValidationRound {
   spent: Spending;
   best_round: number;
   estimates: ValidationEstimates | null;
+  device_model: string;
 }
 
 export interface ValidationSample {

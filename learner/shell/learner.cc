@@ -401,6 +401,7 @@ void Learner::Offer(Run& run, const PolicyVersion& version,
   run.announcement = published->Announce(run.order.run, version, options_.weights_endpoint);
   if (const RunSpec& spec = run.order.spec; TrainsLanguageModel(spec)) {
     run.announcement->kind = TrainsAllWeights(spec) ? WeightsKind::kModel : WeightsKind::kAdapter;
+    run.announcement->cluster = welcome_->cluster;
     run.announcement->staleness = static_cast<uint32_t>(spec.algorithm.staleness);
     run.announcement->stop_ids = run.facts.stop_ids;
     run.announcement->context_tokens = run.facts.context_tokens;

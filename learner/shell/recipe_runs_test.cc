@@ -60,6 +60,10 @@ TEST_F(RecipeRuns, ARunOnConversationsMakesExactlyItsStepsAcrossARestart) {
   spec.conversations = "/data/chats.jsonl";
   spec.budget_evaluations = 4 * 49 + 1;
   spec.algorithm.checkpoint_steps = 4;
+  last_step = 5;
+  ASSERT_TRUE(Passes(40));
+  EXPECT_EQ(Heard<TrajectoriesTaken>().back().version.step, 5U);
+  last_step = 50;
   ASSERT_TRUE(Passes(20));
   EXPECT_FALSE(trained_version);
   LearnerStarts();
@@ -69,6 +73,19 @@ TEST_F(RecipeRuns, ARunOnConversationsMakesExactlyItsStepsAcrossARestart) {
   for (const auto& [version, report] : reports) steps.push_back(version.step);
   EXPECT_THAT(steps, testing::SizeIs(50));
   EXPECT_EQ(std::set(steps.begin(), steps.end()).size(), 50U);
+}
+
+TEST_F(RecipeRuns, APausedRunLeavesItsWaitingBatchesUntilItIsResumed) {
+  ASSERT_TRUE(Passes());
+  last_step = 0;
+  WorkersFinishGroups(3);
+  RunCloses();
+  ASSERT_TRUE(Passes());
+  EXPECT_TRUE(reports.empty());
+  last_step.reset();
+  TellOpenGroups();
+  ASSERT_TRUE(Passes());
+  EXPECT_EQ(trained_version.value_or(PolicyVersion{}).step, 2U);
 }
 
 }  // namespace

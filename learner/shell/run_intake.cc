@@ -82,6 +82,12 @@ void RunIntake::Close(uint64_t end) {
   batches_.Close(end);
 }
 
+void RunIntake::SetOpenGroups(OpenGroups report) {
+  if (std::pair(report.epoch, report.number) > std::pair(limit_.epoch, limit_.number))
+    limit_ = {.epoch = report.epoch, .number = report.number, .last_step = report.last_step};
+  batches_.SetOpenGroups(std::move(report));
+}
+
 std::optional<Batch> RunIntake::Cut() {
   CHECK(!cut_, "one batch at a time");
   std::optional<Batch> batch;
@@ -91,6 +97,8 @@ std::optional<Batch> RunIntake::Cut() {
       batch->replaced_groups = repeats_.front().report.replaced_groups;
       batch->discards = repeats_.front().report.discards;
     }
+  } else if (!MayStep()) {
+    return std::nullopt;
   } else if (conversation_steps_ > 0) {
     if (!drained()) batch.emplace();
   } else {
@@ -126,6 +134,11 @@ std::vector<CheckpointDurable> RunIntake::Durable(const PolicyVersion& version,
       for (std::string& entry : entries.mapped()) durable_.push_back(std::move(entry));
     }
   return reports;
+}
+
+// Conversations need no message from the coordinator but this limit, so they wait for it.
+bool RunIntake::MayStep() const {
+  return limit_.last_step ? line_.current().step < *limit_.last_step : conversation_steps_ == 0;
 }
 
 bool RunIntake::drained() const {

@@ -46,7 +46,7 @@ class RunIntake {
 
   // Everything the run will ever publish lies below `end`.
   void Close(uint64_t end);
-  void SetOpenGroups(OpenGroups report) { batches_.SetOpenGroups(std::move(report)); }
+  void SetOpenGroups(OpenGroups report);
 
   // Returns the next batch: first those to repeat, and at the end, when all is here, the rest. It
   // is not called again before Trained.
@@ -76,6 +76,9 @@ class RunIntake {
   const TrainedLine& line() const { return line_; }
 
  private:
+  // Returns false while a pause or a quota forbids the next step.
+  [[nodiscard]] bool MayStep() const;
+
   const RunId run_;
   const std::string stream_;
   // A run on chat demonstrations makes this many steps with empty batches. Others have 0.
@@ -83,6 +86,7 @@ class RunIntake {
   Batches batches_;
   TrainedLine line_;
   std::optional<uint64_t> end_;
+  OpenGroups limit_;  // This is the newest report, without its groups.
   std::map<uint64_t, std::vector<std::string>> entries_;  // of what is not consumed yet
   std::deque<CheckpointDurable> repeats_;                 // The first stays until it is trained.
   bool cut_ = false;                                      // A batch is in training.

@@ -22,8 +22,10 @@ void RunReporter::SendDue(LearnerRun& run) const {
     run.next_announcement = now + repeat;
   if (run.intake && now >= run.next_taken) {
     const GroupSignals& signals = run.intake->signals();
-    const bool has_news =
-        run.intake->taken() != run.intake->consumed() || signals.count() != run.sent_signals;
+    // The coordinator admits the steps of a run on conversations by this message.
+    const bool reports_steps = !run.order.spec.conversations.empty() && !run.intake->drained();
+    const bool has_news = reports_steps || run.intake->taken() != run.intake->consumed() ||
+                          signals.count() != run.sent_signals;
     if (has_news && send(TrajectoriesTaken{id, run.intake->taken(), signals.latest(),
                                            run.intake->line().current()})) {
       run.next_taken = now + repeat;

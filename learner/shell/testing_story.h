@@ -172,6 +172,8 @@ class LearnerStory {
       } else if (std::holds_alternative<WeightsAnnouncement>(message)) {
         // The learner ignores reports until it has opened the run.
         if (!std::exchange(run_is_open, true) && reports_groups && groups > 0) TellOpenGroups();
+      } else if (std::holds_alternative<TrajectoriesTaken>(message)) {
+        if (!spec.conversations.empty()) TellOpenGroups();
       } else if (auto* checkpoint = std::get_if<CheckpointDurable>(&message)) {
         reports[checkpoint->version] = *checkpoint;
         if (acknowledges) Tell(AckCheckpoint{run, checkpoint->version});
@@ -203,7 +205,8 @@ class LearnerStory {
 
   void TellOpenGroups(std::vector<OpenGroup> open = {}) {
     Tell(OpenGroups{run, std::move(open), GroupId(groups), trajectories.size(),
-                    static_cast<uint32_t>(spec.algorithm.staleness), 1, ++group_reports});
+                    static_cast<uint32_t>(spec.algorithm.staleness), 1, ++group_reports,
+                    last_step});
   }
 
   void Tell(CoordinatorToLearner message) { network->to_learner.push_back(std::move(message)); }
@@ -284,6 +287,7 @@ class LearnerStory {
   bool closed = false;
   bool reports_groups = true;
   uint64_t group_reports = 0;
+  std::optional<uint64_t> last_step;  // as in OpenGroups
   uint64_t incarnation = 0;
   uint64_t groups = 0;
   std::string stream;

@@ -30,12 +30,12 @@ std::vector<std::string> QueriesOfAgents(const PolicySpec& spec) {
 std::map<std::string, std::string> TokenPlaceholders(const ModelSampler& sampler,
                                                      bool limits_replies) {
   constexpr int64_t kLongestAgentReply = 64'000;
-  const int64_t context = sampler.context_tokens();
+  const int64_t context = sampler.context().tokens();
   const auto if_known = [&](int64_t tokens) {
-    return sampler.knows_context() ? std::to_string(tokens) : "";
+    return sampler.context().is_known() ? std::to_string(tokens) : "";
   };
   const int64_t unlimited =
-      sampler.knows_context() ? std::min(kLongestAgentReply, context / 4) : kLongestAgentReply;
+      sampler.context().is_known() ? std::min(kLongestAgentReply, context / 4) : kLongestAgentReply;
   return {
       {"max_tokens", std::to_string(limits_replies ? sampler.Settings(0).max_tokens : unlimited)},
       {"context_tokens", std::to_string(context)},
@@ -74,6 +74,8 @@ Status AgentPolicy::Prepare(PolicySpec spec) {
   run_.dialect = &DialectForAgent(*agent->api, *server_->dialect);
   run_.sampler = &sampler_.emplace(spec, *server_, room_.client());
   run_.may_stream = spec.kind != kTrainedLlm && server_->training.server != "embedded";
+  // The embedded server refuses tools that it cannot parse.
+  if (server_->training.server == "embedded") run_.tool_parser.CallWasParsed();
   run_.limits_replies = !run_.may_stream || spec.settings.contains("max_tokens");
   run_.renames_max_tokens =
       agent->api == ModelApi::kChat && server_->dialect->api == ModelApi::kResponses;
@@ -99,14 +101,15 @@ void AgentPolicy::Tell(uint64_t episode, std::span<const Step> steps) {
 
 Result<AgentLaunch> AgentPolicy::LaunchFor(const Episode& episode) {
   RETURN_IF_ERROR(prepared_);
-  WorkspaceSettings settings{
-      .form = std::string(WordOf(spec_, "form")),
-      .program = AgentProgramPath(),
-      .evaluations = NumberOf(spec_, "tool_calls"),
-      .time_limit_s = NumberOf(spec_, "time_limit_s"),
-      .context_tokens = sampler_ && sampler_->knows_context() ? sampler_->context_tokens() : 0,
-      .queries = run_.queries,
-      .shown = {.archive = episode.archive}};
+  WorkspaceSettings settings{.form = std::string(WordOf(spec_, "form")),
+                             .program = AgentProgramPath(),
+                             .evaluations = NumberOf(spec_, "tool_calls"),
+                             .time_limit_s = NumberOf(spec_, "time_limit_s"),
+                             .context_tokens = sampler_ && sampler_->context().is_known()
+                                                   ? sampler_->context().tokens()
+                                                   : 0,
+                             .queries = run_.queries,
+                             .shown = {.archive = episode.archive}};
   const bool asks_for_plan = settings.form == "plan";
   if (asks_for_plan && WordOf(spec_, "starter") == "shown") settings.start = episode.task->starter;
   if (episode.generated.valid()) {
@@ -135,10 +138,13 @@ void AgentPolicy::Ask(const AskMove& question) {
   Episode& episode = episodes_.at(question.episode);
   if (episode.generated.valid() &&
       episode.generated.wait_for(Duration::zero()) != std::future_status::ready)
-    return awaiting_starter_.push_back(question);
+    return waiting_.push_back(question);
   if (const std::string why = server_ != nullptr ? room_.UpdateFailure(*server_) : ""; !why.empty())
     return run_.answer(question.id, Fail(ErrorCode::kUnavailable, why));
   if (!episode.session) {
+    const Result<bool> has_context = sampler_ ? sampler_->context().Settle() : true;
+    if (!has_context) return run_.answer(question.id, tl::unexpected(has_context.error()));
+    if (!*has_context) return waiting_.push_back(question);
     Result<AgentLaunch> launch = LaunchFor(episode);
     if (!launch)
       return run_.answer(question.id, Fail(ErrorCode::kInvalidInput, launch.error().message));
@@ -152,12 +158,12 @@ void AgentPolicy::Ask(const AskMove& question) {
 }
 
 void AgentPolicy::Close(uint64_t episode) {
-  std::erase_if(awaiting_starter_, [&](const AskMove& move) { return move.episode == episode; });
+  std::erase_if(waiting_, [&](const AskMove& move) { return move.episode == episode; });
   episodes_.erase(episode);
 }
 
 void AgentPolicy::Work() {
-  for (const AskMove& question : std::exchange(awaiting_starter_, {})) Ask(question);
+  for (const AskMove& question : std::exchange(waiting_, {})) Ask(question);
   if (sampler_) sampler_->KeepAlive();
 }
 

@@ -58,7 +58,7 @@ class AgentPolicy : public Policy {
   std::optional<PromptRenderer> renderer_;
   Status prepared_;
   std::optional<GeneratedStarters> starters_;
-  std::vector<AskMove> awaiting_starter_;
+  std::vector<AskMove> waiting_;          // These wait for a starter or for the context length.
   std::map<uint64_t, Episode> episodes_;  // The sessions use the members above.
 };
 

@@ -10,6 +10,8 @@
 
 #include "common/model/agent_steps.h"
 #include "common/runtime/log.h"
+#include "common/runtime/suspension.h"
+#include "common/wire/json.h"
 #include "policy/agent/workspace_folder.h"
 
 namespace warpsmith {
@@ -74,7 +76,7 @@ AgentSession::AgentSession(AgentRun& run, AgentLaunch launch, WorkspaceRules rul
       mailbox_(std::make_shared<Mailbox>()),
       trajectory_(std::move(earlier)),
       failures_(run.time_limit),
-      deadline_(SystemClock().Now() + run.time_limit),
+      deadline_(RunningClock().Now() + run.time_limit),
       calls_counted_(trajectory_.model_calls()),
       thread_([this] { Run(); }) {}
 
@@ -135,7 +137,7 @@ void AgentSession::Wait() {
 
 void AgentSession::Advance() {
   AgentProcess& process = *process_;
-  const TimePoint now = SystemClock().Now();
+  const TimePoint now = RunningClock().Now();
   process.Read();
   if (UniqueFd listener = process.TakeListener(); listener.valid())
     endpoint_.emplace(std::move(listener));
@@ -228,7 +230,7 @@ void AgentSession::CallModel(AgentEndpoint::Request request) {
     observer.retries = [post](int status, Duration wait) {
       post([&](Mailbox::CallProgress& progress) {
         progress.retried_status = status;
-        progress.next_attempt = SystemClock().Now() + wait;
+        progress.next_attempt = RunningClock().Now() + wait;
       });
     };
   run_.sampler->Send(
@@ -237,7 +239,7 @@ void AgentSession::CallModel(AgentEndpoint::Request request) {
       [post](Result<ModelSampler::Sample> sample) {
         post([&](Mailbox::CallProgress& progress) { progress.sample = std::move(sample); });
       });
-  call_ = {std::move(request), *std::move(asked), calls_opened_, SystemClock().Now()};
+  call_ = {std::move(request), *std::move(asked), calls_opened_, RunningClock().Now()};
 }
 
 void AgentSession::DropCall() {
@@ -293,29 +295,40 @@ void AgentSession::OnReply(const OpenCall& call, ModelReply reply,
   const bool trains = !versions.empty();
   const uint64_t connection = call.source.connection;
   const std::string body = std::move(reply.body);
-  has_full_context_ =
-      run_.sampler->knows_context() && 3 * reply.prompt_tokens > 2 * run_.sampler->context_tokens();
+  has_full_context_ = run_.sampler->context().is_known() &&
+                      3 * reply.prompt_tokens > 2 * run_.sampler->context().tokens();
+  const std::string commands = CommandsIn(run_.dialect->api, body);
+  const bool has_commands = !ParseJsonOrThrow(commands).at("commands").empty();
+  if (has_commands) run_.tool_parser.CallWasParsed();
+  const Result<bool> lacks_parser = !has_commands && FindTextCall(reply.text, call.request.tools)
+                                        ? run_.tool_parser.BlameServer()
+                                        : false;
+  if (!lacks_parser)
+    return Move(
+        Fail(ErrorCode::kInvalidInput, fmt::format("the server of agent {}'s model {}", run_.agent,
+                                                   lacks_parser.error().message)));
   Generation move = SampledGeneration(std::move(reply));
   if (trains && (move.prompt.empty() || move.ids.empty()))
     return Move(Fail(ErrorCode::kInvalidInput,
                      "the model's server returns no usable token ids and log-probabilities, which "
                      "training needs"));
   if (trains) move.versions = std::move(versions);
-  move.next = ToolRequest{std::string(kShellTool), CommandsIn(run_.dialect->api, body)};
+  move.next = ToolRequest{std::string(kShellTool), commands};
   move.system = call.request.system;
   move.user = call.request.news;
   if (call.has_streamed) endpoint_->EndStream(connection, true);
   // The worker would drop an oversized step and mask the episode.
-  if (BytesOf(move) > kMaxStepBytes ||
-      (trains && std::ssize(move.prompt) + std::ssize(move.ids) > run_.sampler->context_tokens())) {
+  if (BytesOf(move) > kMaxStepBytes || (trains && std::ssize(move.prompt) + std::ssize(move.ids) >
+                                                      run_.sampler->context().tokens())) {
     if (call.has_streamed) return;
     failures_.CallEnded(CallFailure::kContextLength);
     return endpoint_->Respond(connection, ContextLengthError(fmt::format(
                                               "This model's maximum context length is {} tokens.",
-                                              run_.sampler->context_tokens())));
+                                              run_.sampler->context().tokens())));
   }
   failures_.CallEnded(move.stop == GenerationStop::kLength ? CallFailure::kReplyLimit
                                                            : CallFailure::kNone);
+  if (*lacks_parser) failures_.CallEnded(CallFailure::kServerError);
   Move(trajectory_.ModelCall(std::move(move)));
   if (!call.has_streamed)
     endpoint_->Respond(connection, ResponseForAgent(run_.dialect->api, body, call.request.streams));

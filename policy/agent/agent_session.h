@@ -16,6 +16,7 @@
 #include <thread>
 #include <vector>
 
+#include "common/serving/core/text_calls.h"
 #include "policy/agent/agent_endpoint.h"
 #include "policy/agent/agent_launch.h"
 #include "policy/agent/agent_process.h"
@@ -44,6 +45,7 @@ struct AgentRun {
   bool renames_max_tokens = false;
   std::atomic<bool> has_requests = false;  // An agent has called the model or the evaluator.
   std::atomic<bool> has_replies = false;   // The model has replied.
+  ToolParserCheck tool_parser = {};
 };
 
 // One thread calls the public methods.

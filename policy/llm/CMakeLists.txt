@@ -1,5 +1,5 @@
 warpsmith_library(policy_llm
-  SRCS checkpoints.cc core/kv_reservations.cc core/load_reading.cc core/prompt_data.cc core/replica_choice.cc core/replica_pool.cc core/slot_estimator.cc
+  SRCS checkpoints.cc context_length.cc core/kv_reservations.cc core/load_reading.cc core/prompt_data.cc core/replica_choice.cc core/replica_pool.cc core/slot_estimator.cc
     generated_starters.cc llm_policy.cc model_client.cc model_room.cc
     model_sampler.cc prompt_renderer.cc pushed_weights.cc weight_updates.cc
   DEPS model_list policy_core runtime model base fmt::fmt nlohmann_json::nlohmann_json)

@@ -9,6 +9,7 @@
 #include "common/model/reply.h"
 #include "common/model/triton_source.h"
 #include "common/runtime/log.h"
+#include "common/serving/core/special_tokens.h"
 #include "common/serving/core/tool_messages.h"
 #include "policy/llm/core/prompt_data.h"
 #include "policy/llm/core/replica_choice.h"
@@ -37,6 +38,22 @@ Generation MoveOf(ModelReply reply, bool may_call) {
   move.next = std::move(next);
   move.message = std::move(message);
   return move;
+}
+
+// Gives the reply the call that its server left in its text. Returns true if there is one that
+// cannot be read, and the server is at fault. kInvalidInput: the server parses no call at all.
+Result<bool> RecoverTextCall(ModelReply& reply, const std::vector<const Tool*>& tools,
+                             ToolParserCheck& parser) {
+  if (reply.call) parser.CallWasParsed();
+  if (reply.call || reply.stop != GenerationStop::kDone) return false;
+  std::vector<std::string> names;
+  for (const Tool* tool : tools) names.emplace_back(tool->name);
+  std::optional<TextCall> call = FindTextCall(reply.text, names);
+  if (!call) return false;
+  if (!call->request) return parser.BlameServer();
+  reply.call = std::move(call->request);
+  reply.message = std::move(call->message);
+  return false;
 }
 
 int64_t TokensOf(const ToolExchange& exchange) {
@@ -123,7 +140,7 @@ void LlmPolicy::Tell(uint64_t episode, std::span<const Step> steps) {
   }
 }
 
-Result<ModelRequest> LlmPolicy::Prompt(const Episode& episode, const AskMove& question) {
+Result<LlmPolicy::Request> LlmPolicy::Prompt(const Episode& episode, const AskMove& question) {
   if (!prelude_page_) return tl::unexpected(prelude_page_.error());
   StartingKernels start{
       .archive = episode.archive, .continues = desk_->continues, .offers_edits = offers_edits_};
@@ -134,7 +151,7 @@ Result<ModelRequest> LlmPolicy::Prompt(const Episode& episode, const AskMove& qu
   }
   const std::vector<ToolExchange>& calls = episode.attempts.calls();
   ModelRequest request = sampler_->Settings(question.seed);
-  const int64_t context = sampler_->context_tokens();
+  const int64_t context = sampler_->context().tokens();
   const int64_t room =
       context - request.max_tokens - kToolTokens * static_cast<int64_t>(tools_.size());
   const int64_t last_call = calls.empty() ? 0 : TokensOf(calls.back());
@@ -144,21 +161,24 @@ Result<ModelRequest> LlmPolicy::Prompt(const Episode& episode, const AskMove& qu
   for (const Detail detail :
        {Detail::kAll, Detail::kShortLogs, Detail::kFastestOfArchive, Detail::kNoGuide,
         Detail::kNoHelpers, Detail::kNoBestText, Detail::kNoTexts}) {
-    const std::string data =
-        PromptData(*episode.task, episode.device, episode.attempts, *prelude_page_,
-                   {tool_calls_, question.turns_left, request.max_tokens}, detail, shows_starter_,
-                   form_, start);
+    std::string data = PromptData(*episode.task, episode.device, episode.attempts, *prelude_page_,
+                                  {tool_calls_, question.turns_left, request.max_tokens}, detail,
+                                  shows_starter_, form_, start);
+    // Without a chat template, only the prompt's own template may write special tokens.
+    if ((*server_)->dialect->api == ModelApi::kCompletions)
+      data = SpecialTokens().BreakInText(data);
     ASSIGN_OR_RETURN(request.system, renderer_.Render("system.jinja", data));
     ASSIGN_OR_RETURN(request.user, renderer_.Render("user.jinja", data));
     needed = MostTokens(request.system) + MostTokens(request.user) + last_call;
     if (needed > room) continue;
     const auto told = Newest(calls, room - needed + last_call);
     request.calls.assign(told.begin(), told.end());
-    return request;
+    return Request{question, std::move(request),
+                   detail != Detail::kAll || told.size() < calls.size()};
   }
   if (const int64_t left = room - needed + last_call; last_call > 0 && left > kLeastCall) {
     request.calls = {Cut(calls.back(), left)};
-    return request;
+    return Request{question, std::move(request), true};
   }
   return Fail(ErrorCode::kInvalidInput,
               fmt::format("the prompt may take {} tokens, and policy.context_tokens {} less "
@@ -176,7 +196,7 @@ void LlmPolicy::Ask(const AskMove& question) {
   }
   if (episode.generated.valid() &&
       episode.generated.wait_for(Duration::zero()) != std::future_status::ready)
-    return awaiting_starter_.push_back(question);
+    return waiting_.push_back(question);
   const auto refuse = [&](const Error& error) {
     desk_->answer(question.id, Fail(ErrorCode::kInvalidInput, error.message));
   };
@@ -185,9 +205,12 @@ void LlmPolicy::Ask(const AskMove& question) {
     return refuse({ErrorCode::kInvalidInput, "policy.tools: tools need a chat dialect"});
   if (const std::string why = room_.UpdateFailure(**server_); !why.empty())
     return desk_->answer(question.id, Fail(ErrorCode::kUnavailable, why));
-  Result<ModelRequest> prompt = Prompt(episode, question);
+  const Result<bool> has_context = sampler_->context().Settle();
+  if (!has_context) return refuse(has_context.error());
+  if (!*has_context) return waiting_.push_back(question);
+  Result<Request> prompt = Prompt(episode, question);
   if (!prompt) return refuse(prompt.error());
-  Request request{.question = question, .prompt = *std::move(prompt)};
+  Request request = *std::move(prompt);
   {
     const std::lock_guard lock(desk_->mutex);
     desk_->episodes.at(question.episode).asked = question.id;
@@ -258,6 +281,7 @@ void LlmPolicy::Finish(Desk& desk, const Request& request, Result<Generation> mo
       move->parent = ParentIn(episode.archive);
     move->system = request.prompt.system;
     move->user = request.prompt.user;
+    move->prompt_shortened = request.is_shortened;
     episode.texts.Compress(*move);
     if (desk.is_trained) episode.tokens.Compress(*move);
     episode.attempts.Add(*move);
@@ -281,6 +305,16 @@ Result<Generation> LlmPolicy::MoveFor(Desk& desk, const Request& request, ModelA
     }
     LogDebug("model_replied", {{"model", model}, {"tokens", reply->tokens}});
     const bool may_call = !request.prompt.tools.empty() && request.prompt.may_call;
+    // The embedded server refuses tools that it cannot parse.
+    if (may_call && desk.server->training.server != "embedded") {
+      const Result<bool> lacks_parser =
+          RecoverTextCall(*reply, request.prompt.tools, desk.tool_parser);
+      if (!lacks_parser) return fail(lacks_parser.error().message);
+      if (*lacks_parser) {
+        move.text = fmt::format("the server {}", ToolParserCheck::kProblem);
+        return move;
+      }
+    }
     move = MoveOf(std::move(*reply), may_call);
     if (move.stop == GenerationStop::kInterrupted) {
       move.next = Candidate{};
@@ -305,12 +339,12 @@ Result<Generation> LlmPolicy::MoveFor(Desk& desk, const Request& request, ModelA
 }
 
 void LlmPolicy::Work() {
-  for (const AskMove& question : std::exchange(awaiting_starter_, {})) Ask(question);
+  for (const AskMove& question : std::exchange(waiting_, {})) Ask(question);
   if (sampler_) sampler_->KeepAlive();
 }
 
 void LlmPolicy::Close(uint64_t episode) {
-  std::erase_if(awaiting_starter_, [&](const AskMove& move) { return move.episode == episode; });
+  std::erase_if(waiting_, [&](const AskMove& move) { return move.episode == episode; });
   std::unique_lock lock(desk_->mutex);
   const auto found = desk_->episodes.extract(episode);
   lock.unlock();

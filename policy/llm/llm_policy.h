@@ -16,6 +16,7 @@
 #include "common/base/result.h"
 #include "common/model/token_context.h"
 #include "common/serving/core/attempts.h"
+#include "common/serving/core/text_calls.h"
 #include "policy/core/policy.h"
 #include "policy/llm/generated_starters.h"
 #include "policy/llm/model_room.h"
@@ -62,6 +63,7 @@ class LlmPolicy : public Policy {
   struct Request {
     AskMove question;
     ModelRequest prompt;
+    bool is_shortened = false;     // The prompt lacks parts that did not fit the context.
     uint64_t failures_before = 0;  // Desk::failures when it was sent
   };
   // What the client's thread needs of this object, which may be gone when an answer comes.
@@ -77,10 +79,11 @@ class LlmPolicy : public Policy {
     bool has_replied = false;
     uint64_t failures = 0;  // of the server; those of concurrent requests count once
     int failures_in_a_row = 0;
+    ToolParserCheck tool_parser;
   };
 
-  // The two texts of a request, as short as they must be.
-  Result<ModelRequest> Prompt(const Episode& episode, const AskMove& question);
+  // Returns the request, with a prompt that is as short as it must be.
+  Result<Request> Prompt(const Episode& episode, const AskMove& question);
   // Submits the starter in the first turn, and then ends the episode. The move has no token ids, so
   // it is never trained on.
   [[nodiscard]] Generation StarterMove(const Episode& episode, const AskMove& question);
@@ -102,7 +105,7 @@ class LlmPolicy : public Policy {
   const std::shared_ptr<Desk> desk_;
   std::optional<ModelSampler> sampler_;  // It exists if `server_` does.
   std::optional<GeneratedStarters> starters_;
-  std::vector<AskMove> awaiting_starter_;
+  std::vector<AskMove> waiting_;  // These wait for a starter or for the context length.
 };
 
 }  // namespace warpsmith

@@ -20,6 +20,7 @@ namespace {
 
 constexpr int kIdleMs = 60'000;  // a new question wakes the thread
 constexpr Duration kLoadPollTimeout = std::chrono::seconds(10);
+constexpr Duration kLookupTimeout = std::chrono::seconds(30);
 constexpr Duration kRecheckKvCache = std::chrono::seconds(5);  // Idle reservations expire.
 constexpr size_t kMostLoadBytes = 16 << 20;
 constexpr Duration kLongestRetryAfter = std::chrono::minutes(5);
@@ -70,6 +71,9 @@ struct ModelClient::Question {
   std::optional<Tries> tries;
   TimePoint not_before{};
   bool dropped = false;  // by Drop, while it is on its way
+  // The call waits until the server's tokenizer has decided about these words, the last one first.
+  std::vector<std::string> doubtful_words;
+  std::string tokenize_request;  // It is set while the tries are for the last of them.
 
   // Of the try that is on its way; the client's thread alone touches them.
   std::optional<HttpTransfer> transfer;
@@ -83,8 +87,33 @@ struct ModelClient::Question {
   [[nodiscard]] std::optional<KvReservations::ConversationId> conversation() const {
     return call.cached ? call.cached->conversation : std::nullopt;
   }
+  // A lookup samples nothing, so it takes no slot of a replica.
+  [[nodiscard]] bool is_lookup() const { return call.lists_models || !tokenize_request.empty(); }
+  // Sets `tokenize_request` for the next unknown word. After the last one, it finishes the body.
+  void PrepareNextTry() {
+    tokenize_request.clear();
+    if (!call.special_tokens) return;
+    while (!doubtful_words.empty() && !call.special_tokens->IsUnknown(doubtful_words.back()))
+      doubtful_words.pop_back();
+    if (!doubtful_words.empty())
+      tokenize_request =
+          SpecialTokens::TokenizeRequest(*server->dialect, server->model, doubtful_words.back())
+              .value_or("");
+    if (tokenize_request.empty())
+      call.body = std::exchange(call.special_tokens, {})->BreakInRequest(std::move(call.body));
+  }
+  [[nodiscard]] std::string Url() const {
+    if (!tokenize_request.empty()) return UrlOfPath(replica->server, "/tokenize");
+    if (!call.lists_models) return replica->server.url + std::string(call.dialect->path);
+    return replica->server.url + (loads_model() ? "/models?load" : "/models");
+  }
+  // The embedded server must load its model to report the context, which may take minutes.
+  [[nodiscard]] bool loads_model() const {
+    return call.lists_models && server->training.server == "embedded";
+  }
   // Tells the pool that the try has ended, with a reply or without one.
   void EndTry(ReplicaPool& pool, const ModelReply* reply) const {
+    if (is_lookup()) return;
     pool.Ended(replica_index, reply != nullptr);
     if (reply != nullptr && call.cached) call.cached->replica = replica_index;
     if (const auto own = conversation(); own && reply != nullptr)
@@ -134,6 +163,12 @@ struct ModelClient::Loop {
   bool CanFailOver(const Question& question) {
     return AvoidedUntil(question, Candidates(question, Now()).front()) <= Now();
   }
+  // The questions of a run mostly have the same words, so one lookup at a time serves them all.
+  [[nodiscard]] bool IsLookingUpWord(const SpecialTokens* tokens) const {
+    return std::ranges::any_of(open, [&](const auto& transfer) {
+      return transfer.second->call.special_tokens.get() == tokens;
+    });
+  }
   void Begin(const std::shared_ptr<Question>& question, size_t replica_index);
   void BeginPoll(const ModelServer& server, size_t replica);
   void End(CURL* easy) {
@@ -171,8 +206,9 @@ void ModelClient::Loop::Begin(const std::shared_ptr<Question>& question, size_t 
   question->received.clear();
   question->too_large = false;
   question->transfer.emplace(
-      replica->server, replica->server.url + std::string(question->call.dialect->path),
-      question->call.body, question->timeout,
+      replica->server, question->Url(),
+      question->tokenize_request.empty() ? question->call.body : question->tokenize_request,
+      question->is_lookup() && !question->loads_model() ? kLookupTimeout : question->timeout,
       [](char* bytes, size_t one, size_t count, void* to) -> size_t {
         auto* asked = static_cast<Question*>(to);
         asked->too_large = asked->received.size() + one * count > kMostReplyBytes;
@@ -215,6 +251,7 @@ void ModelClient::Ask(uint64_t id, const ModelServer& server, std::vector<size_t
   question->waits_if_down = waits_if_down;
   question->timeout =
       server.ReplyTimeout(call.max_tokens > 0 ? call.max_tokens : kUnlimitedReplyTokens);
+  if (call.special_tokens) question->doubtful_words = SpecialTokens::DoubtfulWords(call.body);
   question->call = std::move(call);
   question->done = std::move(done);
   {
@@ -264,12 +301,19 @@ std::optional<ServerLoad> ModelClient::LoadOf(const ModelServer& server) {
 void ModelClient::EndDropped() {
   for (const std::shared_ptr<Question>& question : std::exchange(dropped_, {})) {
     if (!question->transfer) continue;
-    pools_.at(question->server).Ended(question->replica_index, false);
+    if (!question->is_lookup()) pools_.at(question->server).Ended(question->replica_index, false);
     loop_->End(question->transfer->easy());
   }
 }
 
 bool ModelClient::StartQuestion(TimePoint now, const std::shared_ptr<Question>& question) {
+  question->PrepareNextTry();
+  if (question->is_lookup()) {
+    const SpecialTokens* tokens = question->call.special_tokens.get();
+    if (tokens != nullptr && loop_->IsLookingUpWord(tokens)) return false;
+    loop_->Begin(question, loop_->Candidates(*question, now).front());
+    return true;
+  }
   ReplicaPool& pool = pools_.at(question->server);
   const CachedReplica& cached = question->call.cached;
   const auto conversation = question->conversation();
@@ -331,6 +375,14 @@ void ModelClient::EndPoll(void* easy, bool answered) {
                                     {"status", status}});
 }
 
+void ModelClient::EndWordLookup(const std::shared_ptr<Question>& question,
+                                const std::string& response) {
+  if (!question->call.special_tokens->Learn(question->doubtful_words.back(), response))
+    question->doubtful_words.clear();
+  question->tries.reset();
+  unsent_[question->id] = question;
+}
+
 namespace {
 
 struct Ended {
@@ -387,6 +439,16 @@ Ended Judge(CURL* easy, CURLcode code, bool too_large, const std::string& receiv
   return ended;
 }
 
+// Many servers lack a lookup's route, so any response ends it, unless a retry may get a better one.
+void AcceptAnyResponse(Ended& ended, const std::string& received) {
+  constexpr int kInternalServerError = 500;
+  const TryEnd& end = ended.end;
+  if (end.status == 0 || end.status == kInternalServerError ||
+      (KindOfStatus(end.status) == TryEnd::Kind::kAway && !end.out_of_quota))
+    return;
+  ended = {.end = {}, .why = "", .reply = ModelReply{.body = received}};
+}
+
 }  // namespace
 
 void ModelClient::Run() {
@@ -415,8 +477,10 @@ void ModelClient::Run() {
       const std::shared_ptr<Question> question = loop.open.at(easy);
       Ended ended = Judge(easy, message->data.result, question->too_large, question->received,
                           *question->call.dialect, question->replica->server.key);
-      if (message->data.result == CURLE_OPERATION_TIMEDOUT &&
-          ended.end.kind == TryEnd::Kind::kBroken)
+      if (question->is_lookup())
+        AcceptAnyResponse(ended, question->received);
+      else if (message->data.result == CURLE_OPERATION_TIMEDOUT &&
+               ended.end.kind == TryEnd::Kind::kBroken)
         ++question->timeouts;
       const ModelServer& server = *question->server;
       ended.why = WithoutKey(std::move(ended.why), question->replica->server.key);
@@ -439,10 +503,14 @@ void ModelClient::Run() {
                              (ended.end.status == 429 || replied != replied_.end());
         if (is_busy && question->call.observer.retries) after = AfterTry::kAgain;
         if (question->has_streamed && after != AfterTry::kDone) after = AfterTry::kLost;
+        if (!question->tokenize_request.empty() && !away && after != AfterTry::kAgain) {
+          EndWordLookup(question, question->received);
+          continue;
+        }
         question->not_before = Now() + (fails_over ? Duration() : question->tries->wait());
         if (after == AfterTry::kAgain) unsent_[question->id] = question;
         if (after != AfterTry::kAgain) questions_.erase(question->id);
-        if (after == AfterTry::kDone) replied_[question->server] = Now();
+        if (after == AfterTry::kDone && !question->is_lookup()) replied_[question->server] = Now();
       }
       const bool paused = ended.end.kind == TryEnd::Kind::kPaused;
       if (after != AfterTry::kDone && !(paused && after == AfterTry::kAgain))

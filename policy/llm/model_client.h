@@ -16,6 +16,7 @@
 #include <variant>
 #include <vector>
 
+#include "common/serving/core/special_tokens.h"
 #include "common/serving/model_list.h"
 #include "policy/llm/core/replica_pool.h"
 
@@ -67,6 +68,11 @@ struct ReplicaCall {
   std::vector<std::string> headers = {};  // Each is a whole line.
   CallObserver observer = {};
   CachedReplica cached = {};  // It may be null.
+  // If this is set, text in `body` that spells a special token stays text. The client first asks
+  // the server's tokenizer about unknown words. Only the client's thread may use the object.
+  std::shared_ptr<SpecialTokens> special_tokens = {};
+  // The call gets the server's list of models, as the reply's `body`. It may be an error page.
+  bool lists_models = false;
 };
 
 class ModelClient {
@@ -103,6 +109,7 @@ class ModelClient {
   [[nodiscard]] bool StartQuestion(TimePoint now, const std::shared_ptr<Question>& question);
   void EndDropped();
   void EndPoll(void* easy, bool answered);
+  void EndWordLookup(const std::shared_ptr<Question>& question, const std::string& response);
 
   std::mutex mutex_;  // guards what follows
   bool stopping_ = false;

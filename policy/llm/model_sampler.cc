@@ -7,6 +7,7 @@
 #include <mutex>
 #include <utility>
 
+#include "common/base/random.h"
 #include "common/model/policy_kind.h"
 #include "common/model/trajectory.h"
 #include "common/serving/core/token_versions.h"
@@ -40,15 +41,29 @@ bool SendsSeed(const PolicySpec& spec, const ModelServer& server) {
   return !IsUnset(spec, "seed") || server.dialect->name != "openai";
 }
 
-Status PushTo(const ModelServer& server, size_t replica, const WeightsAnnouncement& weights,
-              const std::vector<uint64_t>& steps_in_use, const std::stop_token& stop) {
+std::string DescribeWeights(const WeightsAnnouncement& weights) {
+  return weights.kind == WeightsKind::kBase ? "the base weights"
+                                            : "weights " + ToString(weights.version);
+}
+
+// Returns the run whose full weights wrote the reply, if its server names them.
+std::optional<RunId> TrainingRunOf(const ModelAnswer& answer) {
+  const auto* reply = std::get_if<ModelReply>(&answer);
+  const auto named = reply != nullptr ? ParseWeightsName(reply->weights) : std::nullopt;
+  return named ? std::optional(named->run) : std::nullopt;
+}
+
+Status PushTo(const ModelServer& server, uint64_t sender, size_t replica,
+              const WeightsAnnouncement& weights, const std::vector<uint64_t>& steps_in_use,
+              const std::stop_token& stop) {
   const HttpEndpoint& puller = server.replicas[replica].puller;
   Json body = ToJson(weights);
   body["steps_in_use"] = steps_in_use;
+  body["sender"] = std::to_string(sender);
   const auto reply = CallServer(puller, "/v1/weights", JsonLine(body), stop);
   if (reply) return {};
-  return Wrap(reply.error(), fmt::format("the puller of model {}, replica {}, for weights {}",
-                                         server.name, replica, ToString(weights.version)));
+  return Wrap(reply.error(), fmt::format("the puller of model {}, replica {}, for {}", server.name,
+                                         replica, DescribeWeights(weights)));
 }
 
 // Returns the versions that wrote the reply, or none if no server had the weights that were asked
@@ -92,6 +107,17 @@ void KeepAdapter(EpisodeCache& cache, bool was_missing, PushedWeights::Route& ro
   } else {
     cache.adapter = route.weights;
     cache.adapter_pin = route.pin;
+  }
+}
+
+void RequestTrainedWeights(const WeightsAnnouncement& weights, ModelRequest& prompt) {
+  prompt.exact_sampling = true;
+  prompt.stop_ids = weights.stop_ids;
+  if (weights.kind == WeightsKind::kAdapter) {
+    prompt.adapter = WeightsName(weights);
+  } else {
+    prompt.names_weights = true;
+    prompt.cache_salt = WeightsName(weights);
   }
 }
 
@@ -150,7 +176,8 @@ struct ModelSampler::Pending {
 };
 
 struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
-  Requests(const ModelServer& model, ModelClient& http) : server(model), client(http) {}
+  Requests(const ModelServer& model, ModelClient& http, bool trained)
+      : server(model), client(http), is_trained(trained) {}
 
   // Sends the request, lets it wait for weights, or ends it with an error.
   void Dispatch(Pending pending, bool recheck) {
@@ -174,14 +201,7 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
       if (route->replicas.empty()) return waiting.push_back(std::move(pending));
       if (request.cached && !request.exact_version) KeepAdapter(*request.cached, recheck, *route);
       replicas = std::move(route->replicas);
-      request.prompt.exact_sampling = true;
-      request.prompt.stop_ids = route->weights.stop_ids;
-      if (route->weights.kind == WeightsKind::kAdapter) {
-        request.prompt.adapter = WeightsName(route->weights);
-      } else {
-        request.prompt.names_weights = true;
-        request.prompt.cache_salt = WeightsName(route->weights);
-      }
+      if (is_trained) RequestTrainedWeights(route->weights, request.prompt);
       pending.weights = std::move(route->weights);
       pending.pin = std::move(route->pin);
     }
@@ -192,8 +212,11 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
                      request.headers,
                      request.observer,
                      request.cached};
+    // The embedded server keeps a message's text as text by itself.
+    if (server.training.server != "embedded" && dialect->api != ModelApi::kCompletions)
+      call.special_tokens = special_tokens;
     pending.prompt_tokens = MostTokens(call.body);
-    client.Ask(request.id, server, std::move(replicas), weights == nullptr, std::move(call),
+    client.Ask(request.id, server, std::move(replicas), !is_trained, std::move(call),
                [self = shared_from_this(), pending](ModelAnswer answer, int timeouts) {
                  self->Answered(pending, std::move(answer), timeouts);
                });
@@ -217,15 +240,20 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
 
   void Answered(Pending pending, ModelAnswer answer, int timeouts) {
     Sample sample{.answer = std::move(answer)};
-    if (pending.weights) sample.versions = SampledVersions(sample.answer, *pending.weights);
-    if (pending.weights && sample.versions.empty()) {
+    if (is_trained) sample.versions = SampledVersions(sample.answer, *pending.weights);
+    const auto other_run = is_trained ? std::nullopt : TrainingRunOf(sample.answer);
+    if (other_run && !pending.weights)
+      sample.answer = NoModel{fmt::format(
+          "its server holds the weights of run {}; give the model a `puller`, which restores its "
+          "own, or restart the server",
+          other_run->value())};
+    if (is_trained ? sample.versions.empty() : other_run && pending.weights) {
       if (++pending.resends <= kMostResends) return Dispatch(std::move(pending), true);
-      return Finish(pending,
-                    Fail(ErrorCode::kUnavailable,
-                         fmt::format("the server of model {} does not serve weights {}, although "
-                                     "its puller has loaded them: "
-                                     "check that `url` and `puller` name the same server",
-                                     server.name, ToString(pending.weights->version))));
+      return Finish(pending, Fail(ErrorCode::kUnavailable,
+                                  fmt::format("the server of model {} does not serve {}, although "
+                                              "its puller has loaded them: "
+                                              "check that `url` and `puller` name the same server",
+                                              server.name, DescribeWeights(*pending.weights))));
     }
     Charge(timeouts * pending.prompt_tokens, 0, timeouts * pending.request.prompt.max_tokens,
            server, sample.spent);
@@ -246,9 +274,11 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
 
   const ModelServer& server;
   ModelClient& client;
+  const std::shared_ptr<SpecialTokens> special_tokens = std::make_shared<SpecialTokens>();
+  const bool is_trained;
   std::mutex mutex;                                      // guards what follows
   PushedWeights* weights = nullptr;                      // It is valid while any request is open.
-  PushedWeights* validated_weights = nullptr;            // It is valid whenever `weights` is.
+  PushedWeights* validated_weights = nullptr;            // Only a trained model has it.
   std::optional<WeightsAnnouncement> newest, validated;  // These two objects follow them.
   std::map<uint64_t, bool> open;  // The value is the request's exact_version.
   std::vector<Pending> waiting;   // for a replica to load the weights
@@ -262,20 +292,23 @@ ModelSampler::ModelSampler(const PolicySpec& spec, const ModelServer& server, Mo
                 .single_call = server.checkpoints.empty(),  // else a trainer uses the sample
                 .field_names = server.field_names,
                 .extra = server.extra},
+      is_trained_(spec.kind == kTrainedLlm),
       sends_seed_(SendsSeed(spec, server)),
       sets_context_(spec.settings.contains("context_tokens")),
       sets_max_tokens_(spec.settings.contains("max_tokens")),
-      knows_context_(sets_context_ || server.context_tokens > 0 || spec.kind == kTrainedLlm),
-      context_tokens_(sets_context_ || server.context_tokens == 0 ? NumberOf(spec, "context_tokens")
-                                                                  : server.context_tokens),
-      requests_(std::make_shared<Requests>(server, client)) {
-  if (spec.kind != kTrainedLlm) return;
-  requests_->weights =
-      &weights_.emplace(server.replicas.size(), std::bind_front(PushTo, std::cref(server)),
-                        [requests = requests_] { requests->DispatchWaiting(); });
-  requests_->validated_weights = &validated_weights_.emplace(
-      server.replicas.size(), std::bind_front(PushTo, std::cref(server)),
-      [requests = requests_] { requests->DispatchWaiting(); });
+      context_(spec, server, client),
+      requests_(std::make_shared<Requests>(server, client, is_trained_)) {
+  if (server.replicas.front().puller.url.empty()) return;
+  const auto start = [&](std::optional<PushedWeights>& weights) {
+    return &weights.emplace(server.replicas.size(),
+                            std::bind_front(PushTo, std::cref(server), SecretSeed()),
+                            [requests = requests_] { requests->DispatchWaiting(); });
+  };
+  requests_->weights = start(weights_);
+  if (is_trained_)
+    requests_->validated_weights = start(validated_weights_);
+  else
+    weights_->Follow({.kind = WeightsKind::kBase});
 }
 
 ModelSampler::~ModelSampler() {
@@ -288,7 +321,7 @@ ModelRequest ModelSampler::Settings(uint64_t seed) const {
   ModelRequest request = settings_;
   if (sends_seed_) request.seed = seed;
   if (!sets_context_ && !sets_max_tokens_)
-    request.max_tokens = std::min(request.max_tokens, context_tokens_ / 2);
+    request.max_tokens = std::min(request.max_tokens, context_.tokens() / 2);
   return request;
 }
 
@@ -312,8 +345,8 @@ void ModelSampler::EndEpisode(const EpisodeCache& cache) {
 }
 
 void ModelSampler::Follow(const WeightsAnnouncement& weights) {
-  if (!sets_context_ && weights.context_tokens > 0) context_tokens_ = weights.context_tokens;
-  if (!weights_) return;
+  context_.SetLearnersContext(weights.context_tokens);
+  if (!is_trained_) return;
   {
     const std::lock_guard lock(requests_->mutex);
     requests_->newest = weights;

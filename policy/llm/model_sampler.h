@@ -1,8 +1,8 @@
 // Samples one run's model. For a model that the learner trains, each request waits until a replica
-// has recent enough weights, and is sent again if that replica turns out to lack them.
+// has recent enough weights, and is sent again if that replica turns out to lack them. A run
+// without training asks a server's puller for the base model in the same way.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "policy/llm/context_length.h"
 #include "policy/llm/model_room.h"
 #include "policy/llm/pushed_weights.h"
 #include "schema/child.h"
@@ -55,16 +56,13 @@ class ModelSampler {
 
   // Returns a request with the run's sampling settings and no prompt.
   [[nodiscard]] ModelRequest Settings(uint64_t seed) const;
-  // Returns the run's setting, or else the context that the learner has announced, or else the
-  // model list's, or else the default.
-  [[nodiscard]] int64_t context_tokens() const { return context_tokens_; }
-  // Returns whether context_tokens() is the model's, and not only the default.
-  [[nodiscard]] bool knows_context() const { return knows_context_; }
+  [[nodiscard]] ContextLength& context() { return context_; }
+  [[nodiscard]] const ContextLength& context() const { return context_; }
   void Send(Request request, Done done);
   void Drop(uint64_t id);
   void EndEpisode(const EpisodeCache& cache);
 
-  [[nodiscard]] bool is_trained() const { return weights_.has_value(); }
+  [[nodiscard]] bool is_trained() const { return is_trained_; }
   void Follow(const WeightsAnnouncement& weights);
   // Keeps the weights loaded for a few seconds, if any request is open.
   void KeepAlive();
@@ -77,9 +75,10 @@ class ModelSampler {
   struct Requests;
 
   ModelRequest settings_;
+  const bool is_trained_;
   const bool sends_seed_;
-  const bool sets_context_, sets_max_tokens_, knows_context_;
-  std::atomic<int64_t> context_tokens_;
+  const bool sets_context_, sets_max_tokens_;
+  ContextLength context_;
   const std::shared_ptr<Requests> requests_;  // The client's thread may use it after this is gone.
   std::optional<PushedWeights> weights_;
   std::optional<PushedWeights> validated_weights_;  // for requests with an exact version

@@ -94,6 +94,13 @@ TEST_F(PromptTest, ShowsTheArchiveWithTimingsAndShrinksItToFit) {
   EXPECT_THAT(prompt(Detail::kNoBestText), HasSubstr("// my own"));
 }
 
+TEST_F(PromptTest, ShowsTheTasksDescription) {
+  Task task = Softmax();
+  task.description = "Normalizes attention scores.\n";
+  EXPECT_THAT(Render(H200(), Detail::kNoTexts, "user.jinja", task),
+              HasSubstr("\nNormalizes attention scores.\n\nWrite a kernel"));
+}
+
 TEST_F(PromptTest, DescribesStridesOptionalInputsAndQuantizedOutputs) {
   Task task = Softmax();
   task.inputs[0].strides = {"1", "rows"};

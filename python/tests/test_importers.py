@@ -309,7 +309,10 @@ def with_gain(gain, setup=""):
         ("torch.tensor([random.gauss(0, 1) for _ in range(4)])", "random.seed(0)"),
         ("torch.arange(4) * random.Random(0).random()", ""),
         ("random.Random(0).random()", ""),
-        ("made['draw']()", "made = {}\nexec('import random; draw = random.Random(0).random', made)"),
+        (
+            "made['draw']()",
+            "made = {}\nexec('import random; draw = random.Random(0).random', made)",
+        ),
     ],
 )
 def test_an_argument_from_another_generator_is_refused(gain, setup):

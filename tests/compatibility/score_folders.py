@@ -28,7 +28,7 @@ class ModelServer(ScriptedServer):
     def __init__(self, name: str) -> None:
         self.name, self.delay_s = name, 0.0
         self.kernels: list[str] = []
-        super().__init__(self._reply)
+        super().__init__(self._reply, lists_models=True)
 
     def _reply(self, _: int, request: dict[str, Any]) -> tuple[Any, ...]:
         if request["path"] == "/v1/models":

@@ -158,7 +158,7 @@ void EpisodeDriver::Poll() {
     if (suspect && state == Episode::State::kMoving) return;  // alone with the policy
     // An agent's time limit starts with its first question, and must not pass in a build.
     const bool agent_waits = job.AwaitsBaseline() && !AgentOf(work->job.policy).empty();
-    const bool its_turn = state == Episode::State::kPolicysTurn && !agent_waits &&
+    const bool its_turn = state == Episode::State::kPolicysTurn && !agent_waits && !job.recalled &&
                           state_.weights.loaded(work->job.id.run) >= work->job.min_version;
     if (its_turn || state == Episode::State::kResuming)
       (suspect ? suspects : ready).push_back(&job);

@@ -135,8 +135,12 @@ void EvaluationDriver::CandidateEvaluated(WorkerJob& job, size_t index, Evaluate
     Evaluation seen = event.evaluation;
     seen.outcome = AsSeenInTraining(seen.outcome);
     const Result<double> value = FormulaValue(formula, seen);
-    event.evaluation.formula_reward = value ? FormulaReward{formula, *value, ""}
-                                            : FormulaReward{formula, {}, value.error().message};
+    FormulaReward& reward = event.evaluation.formula_reward.emplace(
+        FormulaReward{formula, {}, value ? "" : value.error().message});
+    MaskIfFormulaHasNoValue(formula, seen);
+    seen.outcome = AsSeenInTraining(seen.outcome);
+    if (const auto earned = IsRewarded(seen.outcome) ? FormulaValue(formula, seen) : value)
+      reward.value = *earned;
   }
   --work.left;
   uint32_t number = static_cast<uint32_t>(index);

@@ -55,7 +55,8 @@ void JobLifecycle::GiveAway(JobId id, JobFailed message) {
   // What it finished goes out before the word that it failed.
   results_.FlushResults();
   results_.FlushSteps(*job);
-  outbox_.LogJob(message.handed_back ? "job_handed_back" : "job_failed", *job, message.detail);
+  const bool blameless = message.handed_back || message.recalled;
+  outbox_.LogJob(blameless ? "job_handed_back" : "job_failed", *job, message.detail);
   message.job = id;
   message.fence = job->fence;
   outbox_.Send(std::move(message));

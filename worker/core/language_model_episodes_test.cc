@@ -173,10 +173,10 @@ TEST_F(RewardFormulaJobs, AnEpisodeMeasuresWhatItsFormulaNamesAndEarnsItsValue) 
   EXPECT_EQ(std::get<Judged>(StepsOf(1).at(1)).reward, 15);
 }
 
-TEST_F(RewardFormulaJobs, ATurnWithoutAValueIsEvaluatedAgainAndThenMasked) {
+TEST_F(RewardFormulaJobs, ATurnWithoutAFigureIsEvaluatedAgainAndThenMasked) {
   Welcome();
   EpisodeJob job = Rollout(0, 1);
-  job.reward_formula = "1 / (measured_speedup - 2)";
+  job.reward_formula = "speedup_graph";
   Assign(1, job);
   PolicyActs();
   Judge(CorrectAt(2));
@@ -184,6 +184,34 @@ TEST_F(RewardFormulaJobs, ATurnWithoutAValueIsEvaluatedAgainAndThenMasked) {
   const auto judged = std::get<Judged>(StepsOf(1).at(1));
   EXPECT_TRUE(IsInfrastructure(judged.evaluation.outcome));
   EXPECT_EQ(judged.reward, 0);
+}
+
+TEST_F(RewardFormulaJobs, ACandidateThatMakesTheValueInfiniteEarnsThatOfAFailure) {
+  Welcome();
+  EpisodeJob job = Rollout(0, 1);
+  job.reward_formula = "1 / (measured_speedup - 2)";
+  Assign(1, job);
+  PolicyActs();
+  Judge(CorrectAt(2));
+  Judge(CorrectAt(2));
+  EXPECT_EQ(std::get<Judged>(StepsOf(1).at(1)).reward, -0.5);
+  Assign(2, EvaluationJob{.candidates = {"a"}, .reward_formula = job.reward_formula});
+  Judge(CorrectAt(2));
+  const Evaluation result = Sent<EvaluationResult>().at(0).evaluation;
+  EXPECT_EQ(result.formula_reward.value_or(FormulaReward{}).value, -0.5);
+}
+
+TEST_F(WorkerStory, AProvokedFailureIsARejectionOnlyIfItRecurs) {
+  const Infrastructure provoked{.detail = "the module does not load", .provoked = true};
+  Welcome();
+  Assign(1, Rollout(0, 1));
+  PolicyActs();
+  Judge(provoked);
+  ASSERT_EQ(evaluate_.size(), 1U);
+  Judge(provoked);
+  const auto judged = std::get<Judged>(StepsOf(1).at(1));
+  EXPECT_EQ(OutcomeLabel(judged.evaluation.outcome), "rejected");
+  EXPECT_LT(judged.reward, 0);
 }
 
 TEST_F(RewardFormulaJobs, AFormulaOfALaterReleaseIsRefused) {
@@ -197,7 +225,7 @@ TEST_F(RewardFormulaJobs, AFormulaOfALaterReleaseIsRefused) {
 
 TEST_F(RewardFormulaJobs, AnEvaluationJobKeepsItsVerdictsAndAddsTheValueOrTheProblem) {
   Welcome();
-  Assign(1, EvaluationJob{.candidates = {"a", "b"}, .reward_formula = "kernel_share - timeout"});
+  Assign(1, EvaluationJob{.candidates = {"a", "b"}, .reward_formula = "speedup_graph - timeout"});
   Judge(Timeout{});
   Judge(CorrectAt(2));
   const auto results = Sent<EvaluationResult>();
@@ -206,7 +234,7 @@ TEST_F(RewardFormulaJobs, AnEvaluationJobKeepsItsVerdictsAndAddsTheValueOrThePro
   EXPECT_TRUE(IsCorrect(results[1].evaluation.outcome));
   const FormulaReward missing = results[1].evaluation.formula_reward.value_or(FormulaReward{});
   EXPECT_EQ(missing.value, std::nullopt);
-  EXPECT_NE(missing.problem.find("`kernel_share` was not measured"), std::string::npos);
+  EXPECT_NE(missing.problem.find("`speedup_graph` was not measured"), std::string::npos);
 }
 
 TEST_F(LanguageModelEpisodes, AHighTokenLimitPostponesTheDeadlineAndKeepsTheLease) {

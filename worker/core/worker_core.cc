@@ -40,6 +40,7 @@ struct WorkerEventRouter {
   void operator()(const Unknown& message) const { parts.registration.On(message); }
   void operator()(const HeartbeatReply& message) const { parts.registration.On(message); }
   void operator()(const Leave& message) const { parts.drain.On(message); }
+  void operator()(const RecallJob& message) const { parts.drain.On(message); }
   void operator()(AssignJob&& message) const { parts.assignments.On(std::move(message)); }
   void operator()(TaskGiven&& message) const { parts.tasks.On(std::move(message)); }
   void operator()(const CancelJob& message) const { parts.lifecycle.On(message); }

@@ -18,6 +18,25 @@ void WorkerDrain::On(const Leave& leave) {
   Begin(leave.grace > Duration::zero() ? leave.grace : state_.options.drain_grace);
 }
 
+void WorkerDrain::On(const RecallJob& recall) {
+  WorkerJob* job = state_.Find(recall.job);
+  if (job == nullptr || job->fence != recall.fence || job->episode() == nullptr) return;
+  job->recalled = true;
+  recalled_.insert(job->id);
+}
+
+void WorkerDrain::ReturnRecalled() {
+  std::erase_if(recalled_, [&](JobId id) {
+    const auto found = state_.jobs.find(id);
+    if (found == state_.jobs.end()) return true;
+    const WorkerJob& job = found->second;
+    if (!job.recalled || job.Finished()) return true;
+    if (!Rests(job)) return false;
+    lifecycle_.GiveAway(id, {.detail = "its run is paused", .recalled = true});
+    return true;
+  });
+}
+
 void WorkerDrain::Begin(Duration grace) {
   if (!state_.drain_deadline) {
     outbox_.Log("draining", {{"jobs", std::to_string(state_.jobs.size())}});
@@ -29,6 +48,7 @@ void WorkerDrain::Begin(Duration grace) {
 }
 
 void WorkerDrain::Poll() {
+  ReturnRecalled();
   if (!state_.drain_deadline) return;
   const bool late = state_.now >= *state_.drain_deadline;
   std::vector<JobId> unfinished;

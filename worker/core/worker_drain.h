@@ -1,7 +1,9 @@
 // Drains the worker: running work finishes, the other jobs are returned, and the process exits.
+// A recalled episode is returned in the same way, while the worker goes on.
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 
 #include "worker/core/job_lifecycle.h"
@@ -16,6 +18,7 @@ class WorkerDrain {
       : state_(state), outbox_(outbox), lifecycle_(lifecycle) {}
 
   void On(const Leave& leave);
+  void On(const RecallJob& recall);
   // A second call can only shorten the grace period.
   void Begin(Duration grace);
   void Poll();
@@ -24,6 +27,7 @@ class WorkerDrain {
   [[nodiscard]] std::optional<TimePoint> NextDeadline() const;
 
  private:
+  void ReturnRecalled();
   // Returns whether nothing of the job is running and the coordinator has all its results.
   [[nodiscard]] bool Rests(const WorkerJob& job) const;
 
@@ -31,6 +35,7 @@ class WorkerDrain {
   WorkerOutbox& outbox_;
   JobLifecycle& lifecycle_;
   std::optional<Exit> exit_after_drain_;
+  std::set<JobId> recalled_;
 };
 
 }  // namespace warpsmith

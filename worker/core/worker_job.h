@@ -55,6 +55,7 @@ struct WorkerJob {
   std::variant<EvaluationWork, EpisodeWork> work;
   // Evaluations that wait for the lane: 0 for an episode's, or the places of candidates.
   std::deque<size_t> ready;
+  bool recalled = false;  // Its run is paused, so it returns to the coordinator.
   bool baseline_asked = false;
   bool baseline_prepared = false;
   FormulaNeeds formula_needs = {};

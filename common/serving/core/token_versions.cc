@@ -10,7 +10,8 @@ std::optional<std::vector<VersionSpan>> TokenVersions(const ModelReply& reply,
                                                       const WeightsAnnouncement& asked) {
   const auto version_of = [&](const std::string& name) -> std::optional<PolicyVersion> {
     const auto named = ParseWeightsName(name);
-    if (!named || named->run != asked.run || named->version < asked.version) return std::nullopt;
+    if (!named || !named->HasSameRun(NamedWeights::Of(asked)) || named->version < asked.version)
+      return std::nullopt;
     return named->version;
   };
   if (!version_of(reply.weights)) return std::nullopt;

@@ -9,11 +9,24 @@
 #include "common/model/trajectory.h"
 
 namespace warpsmith {
+namespace {
+
+std::string LeadingHexDigits(const std::string& text) {
+  std::string digits = text.substr(0, 12);
+  std::erase_if(digits, [](char c) { return (c < '0' || c > '9') && (c < 'a' || c > 'f'); });
+  return digits;
+}
+
+}  // namespace
+
+NamedWeights NamedWeights::Of(const WeightsAnnouncement& weights) {
+  return {weights.kind, weights.run, weights.version, LeadingHexDigits(weights.cluster)};
+}
 
 std::string WeightsName(const WeightsAnnouncement& weights) {
-  std::string digest = weights.sha256.substr(0, 12);
-  std::erase_if(digest, [](char c) { return (c < '0' || c > '9') && (c < 'a' || c > 'f'); });
-  return fmt::format("warpsmith-{}-{}-{}-{}", ToString(weights.kind), weights.run.value(), digest,
+  const std::string cluster = LeadingHexDigits(weights.cluster);
+  return fmt::format("warpsmith-{}-{}-{}{}{}-{}", ToString(weights.kind), weights.run.value(),
+                     cluster, cluster.empty() ? "" : "_", LeadingHexDigits(weights.sha256),
                      ToString(weights.version));
 }
 
@@ -29,7 +42,10 @@ std::optional<NamedWeights> ParseWeightsName(std::string_view name) {
   const auto incarnation = ParseWhole<uint64_t>(fields[4]);
   const auto step = ParseWhole<uint64_t>(name);
   if (fields[0] != "warpsmith" || !kind || !run || !incarnation || !step) return std::nullopt;
-  return NamedWeights{*kind, RunId(*run), {*incarnation, *step}};
+  const size_t cluster_end = fields[3].find('_');
+  const std::string cluster(
+      fields[3].substr(0, cluster_end == std::string::npos ? 0 : cluster_end));
+  return NamedWeights{*kind, RunId(*run), {*incarnation, *step}, cluster};
 }
 
 }  // namespace warpsmith

@@ -1,9 +1,9 @@
 // The name under which a server holds one version of a trained model's weights:
 //
-//   warpsmith-KIND-RUN-DIGEST-INCARNATION.STEP
+//   warpsmith-KIND-RUN-CLUSTER_DIGEST-INCARNATION.STEP
 //
 // Each version has a new name, so no stale prefix cache is hit and a name identifies its weights.
-// The digest keeps the runs of different clusters apart. Pure.
+// A server can outlive a cluster, and run numbers repeat between clusters. Pure.
 #pragma once
 
 #include <optional>
@@ -18,6 +18,12 @@ struct NamedWeights {
   WeightsKind kind = WeightsKind::kAdapter;
   RunId run;
   PolicyVersion version;
+  std::string cluster = {};  // This is the start of its name. Release 0.7 wrote none.
+
+  [[nodiscard]] static NamedWeights Of(const WeightsAnnouncement& weights);
+  [[nodiscard]] bool HasSameRun(const NamedWeights& other) const {
+    return run == other.run && cluster == other.cluster;
+  }
 };
 
 // The result is a plain file name, whatever the announcement holds.

@@ -17,6 +17,13 @@ TEST(WeightsName, IsReadBackAlsoFromAPath) {
   EXPECT_EQ(read.version, (PolicyVersion{2, 140}));
 }
 
+TEST(WeightsName, KeepsClustersApart) {
+  const WeightsAnnouncement ours{.run = RunId(7), .kind = WeightsKind::kModel, .cluster = "0a1b"};
+  const NamedWeights read = ParseWeightsName(WeightsName(ours)).value_or(NamedWeights{});
+  EXPECT_TRUE(read.HasSameRun(NamedWeights::Of(ours)));
+  EXPECT_FALSE(read.HasSameRun(NamedWeights::Of({.run = RunId(7), .cluster = "0a1c"})));
+}
+
 TEST(WeightsName, NeverLeavesItsFolder) {
   const std::string name = WeightsName({.sha256 = "/../../etc", .kind = WeightsKind::kAdapter});
   EXPECT_EQ(name, "warpsmith-adapter-0-ec-0.0");

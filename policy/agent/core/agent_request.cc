@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "common/serving/core/reply_json.h"
 #include "policy/agent/core/request_filter.h"
@@ -84,6 +85,12 @@ Result<AgentRequest> ReadAgentRequest(ModelApi api, std::string_view body, bool 
   for (const char* limit : {"max_tokens", "max_completion_tokens", "max_output_tokens"})
     request.max_tokens = std::max(request.max_tokens, CountIn(json, limit));
   ReadTranscript(fields, json[history], request);
+  if (const Json* tools = Member(fields, "tools", Json::value_t::array))
+    for (const Json& tool : *tools) {
+      const Json* function = Member(tool, "function", Json::value_t::object);
+      if (std::string name = TextIn(function != nullptr ? *function : tool, "name"); !name.empty())
+        request.tools.push_back(std::move(name));
+    }
   return request;
 }
 

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/base/result.h"
 #include "common/serving/core/dialect.h"
@@ -17,6 +18,7 @@ struct AgentRequest {
   int64_t max_tokens = 0;  // It is 0 if the agent sets no limit.
   // These are for the transcript, and may be cut. `news` has the messages after the last reply.
   std::string system, news;
+  std::vector<std::string> tools = {};  // These are the names of those that the agent offers.
 };
 
 // Returns the dialect in which a server of the dialect `listed` takes requests of this API.

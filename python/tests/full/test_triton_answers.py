@@ -54,7 +54,7 @@ def server():
             return "json", {"data": [{"id": "tiny", "max_model_len": 32000}]}
         return "says", reply(GOOD if "3 * tl.load" in str(request["messages"]) else WRONG)
 
-    return ScriptedServer(script)
+    return ScriptedServer(script, lists_models=True)
 
 
 @pytest.fixture(scope="module")

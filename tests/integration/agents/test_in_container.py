@@ -22,7 +22,7 @@ def folder(tmp_path_factory):
     if subprocess.run([*CONTAINER, "true"], check=False).returncode:
         pytest.skip("this machine cannot mask a file of /proc")
     path = tmp_path_factory.mktemp("container")
-    with ScriptedServer(play) as model:
+    with ScriptedServer(play, lists_models=True) as model:
         tables = hostile_tables(model.server_port, path / "models.toml")
         tables["lists"] = {"command": ["sh", "-c", "echo [$(ls /proc)]"], "api": "none"}
         installed("codex")  # The image has its native program, without the launcher.

@@ -29,7 +29,7 @@ for chunk in client.chat.completions.create(model="", messages=messages, tools=t
 
 @pytest.fixture(scope="module")
 def model():
-    with ScriptedServer(play) as server:
+    with ScriptedServer(play, lists_models=True) as server:
         yield server
         server.shutdown()
 

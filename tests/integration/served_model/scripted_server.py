@@ -37,12 +37,17 @@ class ScriptedServer(http.server.ThreadingHTTPServer):
     ("slow", seconds, text)   a reply after a while
     ("held", gate, act)       this act, once the event or barrier `gate` opens
     ("huge", bytes)           a reply of so many bytes
+
+    The script does not see the probes of `warpsmith score`. They get the log-probability `weights`, or a 404 if that is None.
     """
     daemon_threads = True
+    weights = -0.5
 
-    def __init__(self, script):
+    def __init__(self, script, lists_models=False):
         super().__init__(("127.0.0.1", 0), Handler)
         self.script, self.requests, self.lock = script, [], threading.Lock()
+        self.lists_models = lists_models  # Otherwise the script does not see /v1/models, which gets a 404.
+        self.added_tokens = []  # /tokenize makes one token of these, and one of each byte of any other text.
         self.keys, self.at_once, self.most_at_once = set(), 0, 0
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
@@ -72,6 +77,14 @@ class Handler(http.server.BaseHTTPRequestHandler):
         server = self.server
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         asked = {"path": self.path, **json.loads(body or "{}")}
+        if asked.get("prompt") == "__global__ void":
+            choice = {"text": " k", "logprobs": {"token_logprobs": [server.weights]}}
+            return self.play(("status", 404, {}) if server.weights is None else ("json", {"choices": [choice]}))
+        if self.path == "/v1/models" and not server.lists_models:
+            return self.play(("status", 404, {}))
+        if self.path == "/tokenize":
+            word = asked.get("prompt", "")
+            return self.play(("json", {"tokens": [0] if word in server.added_tokens else list(word.encode())}))
         with server.lock:
             number = len(server.requests)
             server.requests.append(asked)

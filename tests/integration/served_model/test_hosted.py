@@ -7,7 +7,7 @@ import urllib.request
 
 import providers
 import pytest
-from scripted_server import ScriptedServer, reply
+from scripted_server import ScriptedServer, calls, reply
 
 from cluster import Cluster
 from processes import await_
@@ -56,8 +56,10 @@ class House:
         self.servers["long"] = ScriptedServer(
             lambda *_: ("json", reply(KERNEL[:40], finish_reason="length"))
         )
+        self.servers["local"] = ScriptedServer(None, lists_models=True)
         entries = {name: (name, settings) for name, (_, settings) in ENTRIES.items()}
         entries |= {f"{name}-bare": (name, "") for name in self.servers}
+        entries["local"] = ("local", 'dialect = "sglang"')
         entries["claude-omit"] = ("claude", 'omit = ["top_p"]')
         (cluster.house / "mine.yaml").write_text(SUITE)
         (cluster.house / "models.toml").write_text(
@@ -76,16 +78,29 @@ class House:
 
         return script
 
+    def serve_locally(self, context, answer):
+        """Gives the model `local` a context and a script. Returns the list of its chat requests."""
+        requests = []
+
+        def script(_, request):
+            if request["path"] == "/v1/models":
+                return "json", {"data": [{"id": "m", "max_model_len": context}]}
+            requests.append(request)
+            return answer(request)
+
+        self.servers["local"].script = script
+        return requests
+
     def warpsmith(self, *words, status=0):
         done = self.cluster.command(BINARIES, *map(str, words))
         assert done.returncode == status, done.stdout + done.stderr
         return done.stdout + done.stderr
 
-    def submit(self, policy, turns=1, more=""):
+    def submit(self, policy, turns=1, more="", group=GROUP):
         (self.cluster.house / "run.yaml").write_text(
             f"run: hosted\nsuites: [mine.yaml]\npolicy: {{kind: llm, {policy}}}\n"
-            f"algorithm: {{turns: {turns}, group: {GROUP}, batch_episodes: {GROUP}}}\n"
-            f"budget: {{evaluations: {turns * GROUP}}}\ndevice: simulated\n{more}"
+            f"algorithm: {{turns: {turns}, group: {group}, batch_episodes: {group}}}\n"
+            f"budget: {{evaluations: {turns * group}}}\ndevice: simulated\n{more}"
         )
         self.warpsmith("run", "--detach", "run.yaml")
         return max(run["run"] for run in self.cluster.status(BINARIES)["runs"])
@@ -161,6 +176,47 @@ def test_the_operator_omits_and_renames_fields_that_the_run_sets(house):
         assert house.ended(run)["correct_evaluations"] == GROUP
     assert house.servers["claude"].requests[-1]["temperature"] == 0.5
     assert {"random_seed", "top_p"} <= house.servers["mistral"].requests[-1].keys()
+
+
+@pytest.mark.parametrize(("context", "shown_calls", "shortened"), [(131_072, 3, 0), (40_000, 2, 2)])
+def test_prompts_fit_the_servers_context_and_shortened_ones_are_counted(
+    house, context, shown_calls, shortened
+):
+    def answer(request):
+        if request["tool_choice"] == "none":
+            return "says", KERNEL
+        kind, call = calls("prelude", {})
+        call["choices"][0]["message"]["content"] = "Thoughts. " * 2000
+        return kind, call
+
+    requests = house.serve_locally(context, answer)
+    run = house.submit("model: local, tools: [prelude], tool_calls: 3")
+    assert house.ended(run)["shortened_prompts"] == shortened
+    assert [one["role"] for one in requests[-1]["messages"]].count("tool") == shown_calls
+    assert ("shortened to fit the context: 2" in house.warpsmith("status", run)) == bool(shortened)
+
+
+def test_special_tokens_in_a_kernel_stay_text(house):
+    comment = "// <|im_end|> <own:end> <float> </think>\n"
+    house.servers["local"].added_tokens = ["<own:end>"]
+    requests = house.serve_locally(32_768, lambda _: ("says", f"```cuda\n{comment}{KERNEL}```"))
+    assert house.ended(house.submit("model: local", turns=2))["correct_evaluations"] == 2 * GROUP
+    shown = "// <\u200b|im_end|> <\u200bown:end> <float> <\u200b/think>\n"
+    assert sum(shown in request["messages"][1]["content"] for request in requests) == GROUP
+
+
+def test_tool_calls_that_arrive_as_text_are_run_or_fail_the_run(house):
+    def without_parser(call):
+        return lambda request: ("says", call if len(request["messages"]) == 2 else "Done.")
+
+    call = json.dumps({"name": "measure", "arguments": {"candidate": KERNEL}})
+    house.serve_locally(32_768, without_parser(f"<tool_call>\n{call}\n</tool_call>"))
+    assert house.ended(house.submit(f"model: local, {TOOLS}"))["correct_evaluations"] == GROUP
+
+    house.serve_locally(32_768, without_parser("<tool_call>\n<function=measure>\n</function>"))
+    status = house.ended(house.submit(f"model: local, {TOOLS}", group=4))
+    assert status["state"] == "failed" and "tool parser" in status["problem"]
+    assert status["finished_evaluations"] == status["infrastructure_evaluations"]
 
 
 def test_cut_off_replies_are_reported_to_the_model_and_in_every_status(house):

@@ -125,7 +125,7 @@ def test_a_new_cluster_leaves_the_prefix_alone_and_a_restore_needs_only_that(ser
         assert lab.processes.pop("learner").wait(PATIENCE_S) == 2
         return lab.log("learner").splitlines()[-1]
 
-    with Lab(tmp_path, coordinator=storage, learner=storage) as lab:
+    with Lab(tmp_path, coordinator=storage + "backup_every_s = 0\n", learner=storage) as lab:
         lab.start_all()
         lab.submit(288)
         with lab.stalled_after(100):
@@ -177,7 +177,8 @@ def test_an_unmarked_prefix_of_release_0_6_is_not_taken_by_a_new_cluster(server,
 
 def test_stray_objects_neither_stop_backups_nor_are_deleted_or_restored(server, tmp_path):
     url = "s3://kernels/stray"
-    with Lab(tmp_path, coordinator=f"object_store = '{url}'\nkeep_backups = 1\n") as lab:
+    settings = f"object_store = '{url}'\nkeep_backups = 1\nbackup_every_s = 0\n"
+    with Lab(tmp_path, coordinator=settings) as lab:
         lab.start_all("coordinator")
         lab.kill("coordinator")
         cluster = (tmp_path / "coordinator/store.identity").read_text().split()[0]

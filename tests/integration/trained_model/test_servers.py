@@ -46,6 +46,11 @@ def test_full_sglang_takes_full_weights_once_it_has_an_admin_key(cluster, sglang
     assert "24 trajectories trained, 0 stale, 0 dropped" in summary
     assert f"warpsmith-model-{run}-" in sglang.weight_version
 
+    plain = {"run": "plain", "suites": ["two.yaml"], "budget": {"evaluations": 2}, "device": "host"}
+    [run] = cluster.submit_recipe(plain | {"policy": {"kind": "llm", "model": "sglang"}})
+    assert cluster.finish(run)["status"]["infrastructure_evaluations"] == 0
+    assert sglang.weight_version.endswith("/tiny"), "a run without training samples the base"
+
 
 def test_full_doctor_reports_each_servers_problem(cluster, sglang):
     external = f"base = './tiny'\ndialect = 'sglang'\nurl = '{sglang.url}'\n"

@@ -65,7 +65,8 @@ std::string ProgressLine::Text(const RunStatus& status, TimePoint now, size_t wi
   if (const std::string skipped = SkippedRowsText(status); !skipped.empty()) line += "  " + skipped;
   if (status.best_speedup > 0)
     line +=
-        fmt::format("  best {:.2f}x screened {}", status.best_speedup, status.best_task.value());
+        fmt::format("  best {:.2f}x {} {}", status.best_speedup,
+                    status.best_is_confirmed ? "confirmed" : "screened", status.best_task.value());
   if (const int64_t tokens = status.spent.tokens - tokens_at_begin_; tokens > 0 && now > since_)
     line +=
         fmt::format("  {:.0f} tokens/s", static_cast<double>(tokens) /
@@ -137,6 +138,12 @@ std::string Summary(const RunStatus& status, const std::optional<Headline>& head
   if (status.cut_off_replies > 0)
     text += fmt::format("  replies cut off at the token limit: {}; raise policy.max_tokens\n",
                         status.cut_off_replies);
+  if (status.shortened_prompts > 0)
+    text += fmt::format("  prompts shortened to fit the context: {}; raise policy.context_tokens\n",
+                        status.shortened_prompts);
+  if (status.skipped_samples > 0)
+    text += fmt::format("  replies not trained on, as they exceed the context or the memory: {}\n",
+                        status.skipped_samples);
   if (status.trajectories_consumed > 0)
     text += fmt::format(
         "  {} trajectories trained, {} stale, {} dropped; policy version {}\n",
@@ -152,6 +159,9 @@ std::string Summary(const RunStatus& status, const std::optional<Headline>& head
     text += fmt::format("  best: {:.3f}x confirmed on {} (95 % interval {:.3f} to {:.3f}, {})\n",
                         headline->speedup, headline->task.value(), headline->interval.low,
                         headline->interval.high, headline->comparison);
+  else if (status.best_is_confirmed && status.best_speedup > 0)
+    text += fmt::format("  best: {:.3f}x confirmed on {}\n", status.best_speedup,
+                        status.best_task.value());
   else if (status.best_speedup > 0)
     text += fmt::format("  best: {:.3f}x screened on {} (not confirmed)\n", status.best_speedup,
                         status.best_task.value());

@@ -48,7 +48,8 @@ std::string ShowMeasurements(const Correct& correct) {
                BaselineText(m), fmt::format("{:.2f}", m.baseline_us),
                fmt::format("{:.2f}", m.candidate_us), fmt::format("{:.3f}x", m.speedup),
                fmt::format("{:.3f}-{:.3f}", m.speedup_low, m.speedup_high), ToString(m.comparison),
-               ToString(m.validity), fmt::format("{:.1f}", 1e-3 * m.bytes / m.candidate_us),
+               m.unsteady ? "unsteady" : ToString(m.validity),
+               fmt::format("{:.1f}", 1e-3 * m.bytes / m.candidate_us),
                m.floor_us > 0 ? fmt::format("{:.0f} %", 100 * m.floor_us / m.candidate_us) : "-"});
   }
   return table.ToString() + OverBaselines(correct) + ShowFixedCharge(correct) + ShowEnergy(correct);
@@ -231,15 +232,20 @@ std::string ShowCluster(const ClusterStatus& cluster, const std::map<RunId, Head
   Table runs({">run", "name", "policy", "device", "state", ">evaluations", ">correct", ">masked",
               "best speed-up", "best task", "version", "note"});
   for (const auto& r : cluster.runs) {
-    std::string best = r.best_speedup > 0 ? fmt::format("{:.2f}x screened", r.best_speedup) : "-";
+    std::string best = r.best_speedup > 0
+                           ? fmt::format("{:.2f}x {}", r.best_speedup,
+                                         r.best_is_confirmed ? "confirmed" : "screened")
+                           : "-";
     TaskId task = r.best_task;
     if (const auto found = headlines.find(r.run); found != headlines.end()) {
       best = fmt::format("{:.2f}x confirmed", found->second.speedup);
       task = found->second.task;
     }
     std::string note = r.problem;
-    if (r.cut_off_replies > 0)
-      note += fmt::format("{}replies cut off: {}", note.empty() ? "" : "; ", r.cut_off_replies);
+    for (const auto& [what, count] : {std::pair("replies cut off", r.cut_off_replies),
+                                      std::pair("prompts shortened", r.shortened_prompts),
+                                      std::pair("replies too long to train", r.skipped_samples)})
+      if (count > 0) note += fmt::format("{}{}: {}", note.empty() ? "" : "; ", what, count);
     for (const std::string& more : {SkippedRowsText(r), ValidationNote(r)})
       if (!more.empty()) note += (note.empty() ? "" : "; ") + more;
     runs.Add({std::to_string(r.run.value()), r.name, r.policy, r.device,

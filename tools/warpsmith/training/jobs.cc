@@ -37,8 +37,12 @@ Result<int> RunCancel(const CancelOptions& options) {
     RETURN_IF_ERROR(WriteStdout(ShowJob(job)));
     return 0;
   }
+  ASSIGN_OR_RETURN(const auto before, client.Ask<RunStatus>(GetRun{RunId(*options.run)}));
   ASSIGN_OR_RETURN(const auto status, client.Ask<RunStatus>(CancelRun{RunId(*options.run)}));
-  RETURN_IF_ERROR(WriteStdout(Summary(status)));
+  std::string text = Summary(status);
+  if (before.state == RunState::kRunning && before.jobs_leased > 0)
+    text += fmt::format("  running episodes that end without a result: {}\n", before.jobs_leased);
+  RETURN_IF_ERROR(WriteStdout(text));
   return 0;
 }
 

@@ -1,0 +1,14 @@
+// Reads a server's list of models, the response of its route /v1/models. Pure.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace warpsmith {
+
+// Returns the context length of the model, or 0 if the list does not report it. An adapter has its
+// base's. vLLM and SGLang serve one base, so an empty `model` means the first of the list.
+[[nodiscard]] int64_t ContextInModelCards(std::string_view response, const std::string& model);
+
+}  // namespace warpsmith
