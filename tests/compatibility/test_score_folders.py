@@ -18,10 +18,16 @@ def score(folder, words):
     return json.loads(done.stdout)
 
 
+def without_ended_early(results):
+    """No scored episode ends early now, so results lack that member."""
+    return [{key: one[key] for key in one if key != "ended_early"} for one in results]
+
+
 def test_a_finished_score_is_repeated_without_an_evaluation(release, tmp_path):
     out = tmp_path / "of-answers"
     expected = json.loads((out / "score.json").read_text())
     del expected["warnings"]  # Their wording may change.
+    expected["results"] = without_ended_early(expected["results"])
     evaluations = (out / "evaluations.jsonl").read_text()
     assert 0 < expected["correct"] < expected["answers"]
     expect_says(score(tmp_path, ANSWERS), expected, "score")
@@ -31,7 +37,7 @@ def test_a_finished_score_is_repeated_without_an_evaluation(release, tmp_path):
 def test_an_interrupted_score_requests_only_the_missing_replies(release, tmp_path):
     out = tmp_path / "of-model"
     served = json.loads((tmp_path / "served.json").read_text())
-    first_samples = json.loads((out / "score.json").read_text())["results"]
+    first_samples = without_ended_early(json.loads((out / "score.json").read_text())["results"])
     journals = {path: path.read_text() for path in out.glob("*.jsonl")}
     assert len(journals) == 2 and json.loads((out / "sampling.json").read_text())["run"] != 0
 

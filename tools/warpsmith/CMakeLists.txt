@@ -23,7 +23,7 @@ warpsmith_test(cli_test THREADED
   DEPS cli)
 
 warpsmith_library(score_command
-  SRCS score/answers.cc score/cluster.cc score/evaluation.cc score/journal.cc score/problems.cc score/records.cc
+  SRCS score/answers.cc score/cluster.cc score/evaluation.cc score/journal.cc score/model_identity.cc score/problems.cc score/records.cc
        score/sampling.cc score/score.cc score/episode_line.cc score/served_model.cc score/summary.cc score/tables.cc score/verdict_text.cc
   DEPS cli model_list process_evaluator scores)
 

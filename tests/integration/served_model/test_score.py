@@ -10,7 +10,7 @@ import threading
 import urllib.request
 
 import pytest
-from scripted_server import ScriptedServer
+from scripted_server import ScriptedServer, reply
 
 import warpsmith
 from cluster_up import cluster_up
@@ -154,27 +154,86 @@ def test_a_missing_baseline_is_retried_once(folder):
 
 
 def test_kept_replies_are_evaluated_again_and_flagged(folder):
-    server = ScriptedServer(lambda _, one: CARDS if "models" in one["path"] else ("says", REPLY))
+    server = ScriptedServer(
+        lambda _, one: CARDS if "models" in one["path"] else ("says", REPLY), lists_models=True
+    )
     words = [f"--url={server.url}", "--problems=1_a", "--turns=2", "--archive", "--against=eager"]
     first = json.loads(score(*words, "--json").stdout)
-    assert not first["results"][0]["ended_early"] and "empty archive" not in str(first["warnings"])
+    assert first["correct"] == 1 and "empty archive" not in str(first["warnings"])
 
-    # The episode now looks as if it had failed one turn at other sizes, and was then cancelled.
+    # The episode now looks as if it had failed both turns at other sizes.
     journal = folder / "scores/org_tiny/replies.jsonl"
     episode = json.loads(journal.read_text())
-    episode["turns"] = [episode["turns"][0] | {"outcome": {"rejected": {"why": "too large"}}}]
+    episode["turns"] = [episode["turns"][0] | {"outcome": {"rejected": {"why": "too large"}}}] * 2
     journal.write_text(json.dumps(episode) + "\n")
     assert json.loads(score(*words, "--json").stdout)["correct"] == 0
     bad_task = {"outcome": {"infrastructure": {"kind": "bad_task", "detail": "broken"}}}
-    blames = episode | {"episode": "second", "turns": [episode["turns"][0] | bad_task]}
+    blames = episode | {"episode": "second", "turns": [episode["turns"][0] | bad_task] * 2}
     journal.write_text(json.dumps(episode) + "\n" + json.dumps(blames) + "\n")
     assert json.loads(score(*words, "--samples=2", "--json").stdout)["unusable"] == 1
     journal.write_text(json.dumps(episode | {"context": "other sizes"}) + "\n")
     result = json.loads(score(*words, "--samples=2", "--json").stdout)
     assert result["correct"] == 2
-    assert [one["ended_early"] for one in result["results"]] == [True, False]
-    for warning in ("evaluated again: 1", "ended early: 1", "empty archive: 1"):
+    for warning in ("evaluated again: 1", "empty archive: 1"):
         assert warning in str(result["warnings"])
+
+    # An episode that a failure cut short is sampled again.
+    journal.write_text(json.dumps(episode | {"turns": episode["turns"][:1]}) + "\n")
+    result = json.loads(score(*words, "--json").stdout)
+    assert (result["answers"], result["correct"], result["reused"]["answers"]) == (1, 1, 0)
+
+
+def test_replies_are_reused_only_for_the_same_weights(folder):
+    def serve():
+        return ScriptedServer(
+            lambda _, one: CARDS if "models" in one["path"] else ("says", REPLY), lists_models=True
+        )
+
+    def score_at(server, *words):
+        return score(f"--url={server.url}", "--problems=1_a", "--depth=verify", *words)
+
+    server, moved = serve(), serve()
+    assert "Reused" not in score_at(server).stdout
+    assert "Reused from earlier calls: 1 sampled answers" in score_at(moved).stdout
+    moved.weights = -0.501
+    replaced = score_at(moved)
+    assert replaced.returncode == 2 and "replies from other weights" in replaced.stderr
+    moved.weights = None
+    unknown = score_at(moved)
+    assert unknown.returncode == 2 and "nothing proves" in unknown.stderr
+    assert json.loads(score_at(moved, "--same-model", "--json").stdout)["reused"]["answers"] == 1
+    assert all(request["path"] == "/v1/models" for request in moved.requests)
+
+    # An unfinished score needs no proof, but it must not go on with another server.
+    state = folder / "scores/org_tiny/sampling.json"
+    state.write_text(json.dumps(json.loads(state.read_text()) | {"finished": False}))
+    server.weights = None
+    assert "another server" in score_at(server).stderr
+    assert "gives no proof" in str(json.loads(score_at(moved, "--json").stdout)["warnings"])
+
+
+def test_a_server_that_holds_a_runs_weights_is_not_scored_as_its_model(folder):
+    card = {"data": [{"id": "org/tiny", "owned_by": "vllm"}]}
+    weights = {"weight_version": "/served/warpsmith-model-7-ab_cd-1.3"}
+    server = ScriptedServer(
+        lambda _, one: ("json", card if "models" in one["path"] else weights), lists_models=True
+    )
+    done = score(f"--url={server.url}")
+    assert done.returncode == 2 and "holds the weights of run 7" in done.stderr
+
+    # SGLang names its weights in each reply, so a run also sees a later change.
+    named = ("json", reply(REPLY) | {"metadata": weights})
+    server = ScriptedServer(
+        lambda _, one: CARDS if "models" in one["path"] else named, lists_models=True
+    )
+    done = score(f"--url={server.url}", "--problems=1_a")
+    assert done.returncode == 4 and "holds the weights of run 7" in done.stderr
+
+
+def test_a_line_that_is_not_json_is_quoted_where_it_breaks(folder):
+    write({"nan.jsonl": json.dumps({"task": "1_a", "candidate": KERNEL, "x": float("nan")})})
+    done = score("--answers=nan.jsonl")
+    assert done.returncode == 2 and "not valid JSON" in done.stderr and ": NaN}" in done.stderr
 
 
 @pytest.mark.parametrize(
@@ -211,7 +270,7 @@ def test_no_reply_is_requested_twice(folder, monkeypatch):
         # The first replies take longer than a stopping worker waits.
         return ("held", interrupted, ("slow", 7, REPLY)) if len(replies) <= 2 else ("says", REPLY)
 
-    server = ScriptedServer(script)
+    server = ScriptedServer(script, lists_models=True)
     words = [f"--url={server.url.removesuffix('/v1')}", "--turns=2", "--against=eager"]
     first = [WARPSMITH, "score", "suite.yaml", "--device=simulated", *words]
     with subprocess.Popen(first, preexec_fn=die_with_parent) as process:
@@ -280,8 +339,10 @@ def test_a_sampled_answer_names_its_mode_on_the_host(folder):
     source = source.replace('"BLOCK": 128', '"BLOCK": 16384').replace(
         '"BLOCK": 512', '"BLOCK": 32768'
     )
-    reply = ("says", f"```python\n{source}```")
-    server = ScriptedServer(lambda _, request: CARDS if request["path"] == "/v1/models" else reply)
+    answer = ("says", f"```python\n{source}```")
+    server = ScriptedServer(
+        lambda _, request: CARDS if request["path"] == "/v1/models" else answer, lists_models=True
+    )
     words = [f"--url={server.url}", "--device=host", "--against=eager", "--host-code=direct"]
     done = command("score", "problems", *words, "--json")
     assert done.returncode == 0, done.stderr

@@ -40,6 +40,9 @@ void AddSamplingFlags(CLI::App* app, ScoreOptions& o, CLI::Option* answers) {
         app->add_option("--tools", o.tools, "tools that the model may call, as in compile,verify")
             ->delimiter(',')
             ->allow_extra_args(false),
+        app->add_flag("--same-model", o.same_model,
+                      "reuse the replies in --out although the server does not prove that its "
+                      "weights are unchanged"),
         app->add_flag("--archive", o.archive, "show each episode the best kernels of earlier ones"),
         app->add_flag("--seed-kernel", o.seed_kernel,
                       "show the generator's kernel as a starting point")})

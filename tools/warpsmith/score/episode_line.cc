@@ -32,6 +32,7 @@ void AddToTranscript(const Step& step, PromptTexts& texts, Json& transcript) {
 Result<Json> FetchEpisode(Client& client, const TrajectoryId& id, bool has_agent) {
   Json turns = Json::array(), turn = Json::object(), transcript = Json::array();
   Spending spent;
+  int64_t shortened_prompts = 0;
   PromptTexts texts;
   for (uint32_t first = 0;;) {
     ASSIGN_OR_RETURN(const auto page, client.Ask<StepsPage>(AskSteps{id, first}, kStepsPageLimit));
@@ -42,6 +43,7 @@ Result<Json> FetchEpisode(Client& client, const TrajectoryId& id, bool has_agent
       if (const auto* generation = std::get_if<Generation>(&step)) {
         spent.tokens += generation->spent.tokens;
         spent.cost += generation->spent.cost;
+        if (generation->prompt_shortened) ++shortened_prompts;
         const auto* candidate = std::get_if<Candidate>(&generation->next);
         if (candidate == nullptr || generation->stop == GenerationStop::kInterrupted) continue;
         turn = {{"reply", generation->text},
@@ -58,6 +60,7 @@ Result<Json> FetchEpisode(Client& client, const TrajectoryId& id, bool has_agent
   }
   if (!turn.empty()) turns.push_back(std::move(turn));
   Json line{{"spent", ToJson(spent)}, {"turns", std::move(turns)}};
+  if (shortened_prompts > 0) line["shortened_prompts"] = shortened_prompts;
   if (has_agent) line["transcript"] = std::move(transcript);
   return line;
 }

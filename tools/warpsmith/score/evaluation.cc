@@ -51,10 +51,12 @@ class EvaluationPass {
         for (AnswerTurn& turn : answer.turns) {
           if (!Needs(turn)) continue;
           const std::string key = Sha256Hex(context + *turn.candidate);
-          if (const auto found = known.find(key); found != known.end())
+          if (const auto found = known.find(key); found != known.end()) {
             turn.verdict = found->second;
-          else
+            ++sheet_.reused_evaluations;
+          } else {
             Queue(key, problem, answer, turn);
+          }
         }
       if (items_.size() > queued) tasks_.push_back(*problem.task);
     }

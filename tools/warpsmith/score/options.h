@@ -33,6 +33,7 @@ struct ScoreOptions {
   std::vector<std::string> tools;
   bool archive = false;
   bool seed_kernel = false;
+  bool same_model = false;
 
   std::string agent;
   // These limit one episode of an agent.

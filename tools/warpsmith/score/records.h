@@ -21,7 +21,8 @@ struct AnswerVerdict {
   bool bad_task = false;     // The task itself caused the infrastructure failure.
   bool unsupported = false;  // The answer is valid code that this release cannot judge.
   std::string remedy = {};   // It names the flag or device that would judge such an answer.
-  bool direct = false;       // The answer ran directly.
+  bool compile_timeout = false;
+  bool direct = false;   // The answer ran directly.
   bool resized = false;  // The answer was timed at other sizes than its problem's other answers.
   std::map<std::string, double> speedups = {};          // The keys name the baselines.
   std::map<std::string, std::string> missing_why = {};  // The keys name untimed baselines.
@@ -43,7 +44,6 @@ struct ScoreAnswer {
   std::string source;
   std::vector<AnswerTurn> turns = {};
   Spending spent = {};
-  bool ended_early = false;  // The episode has fewer candidates than --turns.
 };
 
 struct ScoreProblem {
@@ -79,6 +79,9 @@ struct ScoreSheet {
   std::vector<ScoreProblem> problems = {};
   std::vector<StrayAnswer> strays = {};
   std::vector<std::string> warnings = {};
+  // Earlier calls stored these in the output folder.
+  int64_t reused_answers = 0;
+  int64_t reused_evaluations = 0;
 };
 
 // Returns `text` as a name for a task or a folder.

@@ -83,6 +83,8 @@ std::string VerdictContext(const std::string& device, const Task& task) {
 
 struct SamplingState {
   Json settings = {};
+  ModelIdentity model = {};
+  bool finished = false;
   std::string key = {};  // It distinguishes this folder's submissions from those of others.
   uint64_t runs = 0;     // This many runs have ended and are in the journal.
   // The remaining members describe the unfinished run, if `run` is not 0.
@@ -109,11 +111,18 @@ struct SamplingState {
       return Fail(ErrorCode::kCorrupt, (out / kSamplingFile).string() +
                                            " is damaged; delete it to keep only the finished runs");
     state.settings = *saved;
+    state.model = ModelIdentity::Read(json.value("model", Json()));
+    // Release 0.7 stored neither the model's identity nor this flag.
+    std::error_code ignored;
+    if (!read("finished", state.finished))
+      state.finished = state.run == 0 && fs::exists(out / "score.json", ignored);
     return state;
   }
 
   [[nodiscard]] Status Save(const fs::path& out) const {
     const Json json{{"settings", settings},
+                    {"model", model.Write()},
+                    {"finished", finished},
                     {"key", key},
                     {"runs", runs},
                     {"run", run},
@@ -144,9 +153,21 @@ class Sampler {
                      }));
     MarkBadTasks();
     state_.settings = SettingsJson(options_, model_);
+    if ((!stored_.empty() || state_.run != 0) && !options_.same_model &&
+        MatchModels(state_.model, model_.identity) != ModelMatch::kSame)
+      sheet_.warnings.emplace_back(
+          "This score resumed an interrupted one, and the server gives no proof that its weights "
+          "are unchanged. If you have replaced them, choose another --out.");
+    // A busy server gives no fingerprint, and the stored one still describes the stored replies.
+    if (!model_.identity.fingerprint.empty() || stored_.empty())
+      state_.model = model_.identity;
+    else
+      state_.model.address = model_.identity.address;
     if (state_.key.empty()) state_.key = SubmissionKey("score");
     RETURN_IF_ERROR(state_.Save(out_));
     if (state_.run != 0) RETURN_IF_ERROR(FinishRun());
+    for (const auto& [id, problem] : problems_)
+      sheet_.reused_answers += std::ssize(problem->answers);
     // A run gives all of its tasks equally many episodes. Each problem takes part in one run,
     // unless another problem has made that run fail.
     while (true) {
@@ -179,6 +200,10 @@ class Sampler {
           fmt::format("Episodes in which the agent got no verdict on any kernel: {}. {} {} has the "
                       "transcripts.",
                       empty_handed_.size(), empty_handed_.front(), (out_ / kRepliesFile).string()));
+    if (shortened_prompts_ > 0)
+      sheet_.warnings.push_back(
+          fmt::format("Prompts that were shortened to fit the context: {}. See --context-tokens.",
+                      shortened_prompts_));
     if (cut_off_ > 0)
       sheet_.warnings.push_back(fmt::format(
           "Replies that reached the token limit were scored as they are: {}. See --max-tokens.",
@@ -227,6 +252,12 @@ class Sampler {
       ++cut_short_[cause];
       answer.turns = {{.verdict = {.message = "the agent's episode was cut short: " + cause}}};
     }
+    if (const auto turn_count = std::ranges::count_if(
+            answer.turns, [](const AnswerTurn& turn) { return turn.candidate.has_value(); });
+        answer.turns[0].candidate && turn_count < options_.turns)
+      answer.turns = {
+          {.verdict = {.message = fmt::format("a failure left the episode with {} of its {} turns",
+                                              turn_count, options_.turns)}}};
     if (!answer.turns[0].candidate) {
       lost_[found->first].push_back(std::move(answer));
       return true;
@@ -236,9 +267,8 @@ class Sampler {
       for (AnswerTurn& turn : answer.turns)
         if (turn.candidate) turn.verdict = {};
     }
-    answer.ended_early =
-        std::ssize(answer.turns) < options_.turns || !answer.turns.back().candidate;
     cut_off_ += cut_off;
+    shortened_prompts_ += CountIn(episode, "shortened_prompts");
     if (!options_.agent.empty() && answer.turns[0].candidate->empty()) {
       const std::string ending = TextIn(turns->front(), "reply");
       empty_handed_.push_back(ending.substr(0, ending.find('.') + 1));
@@ -282,6 +312,7 @@ class Sampler {
     state_.run = run.value();
     state_.started_at_ms = status.started_at_ms;
     state_.on_private_cluster = cluster_.is_private();
+    state_.finished = false;
     submitted_ = true;
     return state_.Save(out_);
   }
@@ -385,11 +416,12 @@ class Sampler {
   std::optional<Journal> journal_;
   std::set<std::string> stored_;     // These episodes are in the journal.
   std::set<std::string> completed_;  // This call has completed a run with these problems.
-  std::map<std::string, std::vector<ScoreAnswer>> lost_;  // These episodes got no reply.
+  std::map<std::string, std::vector<ScoreAnswer>> lost_;  // These episodes lack a reply.
   std::map<std::string, std::set<std::string>> runs_of_;  // The keys are problem ids.
   std::vector<std::string> empty_handed_;    // Each says how an agent without an answer ended.
   std::map<std::string, size_t> cut_short_;  // The keys are Generation::harness_failure.
   bool submitted_ = false;
+  int64_t shortened_prompts_ = 0;
   size_t cut_off_ = 0, from_other_context_ = 0;
 };
 
@@ -407,16 +439,35 @@ Status CheckSampling(const ScoreOptions& options, const ScoredModel& model, cons
   // Release 0.5 derived a limit for agents too.
   if (state.settings.is_object() && !options.agent.empty() && !options.max_tokens)
     state.settings.erase("max_tokens");
-  if (state.settings.is_null() || state.settings == settings) return {};
+  if (state.settings.is_null()) return {};
   bool has_replies = state.run != 0;
   std::ifstream lines(out / kRepliesFile);
   for (std::string line; !has_replies && std::getline(lines, line);)
     has_replies = line.find(R"("candidate":)") != std::string::npos;
   if (!has_replies) return {};
+  if (state.settings != settings)
+    return Fail(ErrorCode::kInvalidInput,
+                fmt::format("{} holds replies with the settings {}, and these are {}; choose "
+                            "another --out",
+                            out.string(), JsonLine(state.settings), JsonLine(settings)));
+  const ModelMatch match = MatchModels(state.model, model.identity);
+  if (options.same_model || match == ModelMatch::kSame ||
+      (match == ModelMatch::kUnknown && !state.finished))
+    return {};
   return Fail(ErrorCode::kInvalidInput,
-              fmt::format("{} holds replies with the settings {}, and these are {}; choose another "
-                          "--out",
-                          out.string(), JsonLine(state.settings), JsonLine(settings)));
+              fmt::format("{} holds {}; choose another --out, or add --same-model to reuse the "
+                          "replies if you know that the model is unchanged",
+                          out.string(),
+                          match == ModelMatch::kOther
+                              ? "replies from other weights, another server or other prompts"
+                              : "a finished score, and nothing proves that the same weights are "
+                                "still served under this name"));
+}
+
+Status MarkScoreFinished(const fs::path& out) {
+  ASSIGN_OR_RETURN(SamplingState state, SamplingState::Load(out));
+  state.finished = true;
+  return state.Save(out);
 }
 
 Status SampleAnswers(const ScoreOptions& options, const ScoredModel& model, const fs::path& out,

@@ -2,8 +2,8 @@
 //
 // `out`/replies.jsonl has one line per episode, written when its run has ended. Until then, the
 // coordinator stores the replies, and `out`/sampling.json names the run. That file also holds the
-// settings, because replies from different settings must not be mixed. A reply outlives a
-// change of the device or the sizes, but its verdict does not.
+// settings and the model's identity, because replies from different ones must not be mixed. A reply
+// outlives a change of the device or the sizes, but its verdict does not.
 #pragma once
 
 #include <filesystem>
@@ -19,7 +19,8 @@ namespace warpsmith {
 // Returns whether `out` has an unfinished run on its private cluster.
 [[nodiscard]] bool HasPrivateRun(const std::filesystem::path& out);
 
-// kInvalidInput: a setting is invalid, or `out` holds replies from other settings.
+// kInvalidInput: a setting is invalid, or `out` holds replies from other settings or another model.
+// If nothing shows whether the model is the same, only an unfinished score may go on.
 [[nodiscard]] Status CheckSampling(const ScoreOptions& options, const ScoredModel& model,
                                    const std::filesystem::path& out);
 
@@ -29,5 +30,8 @@ namespace warpsmith {
 [[nodiscard]] Status SampleAnswers(const ScoreOptions& options, const ScoredModel& model,
                                    const std::filesystem::path& out, ScoreCluster& cluster,
                                    ScoreSheet& sheet);
+
+// Records that every sample has a verdict, so that a later call is no resumption.
+[[nodiscard]] Status MarkScoreFinished(const std::filesystem::path& out);
 
 }  // namespace warpsmith

@@ -141,6 +141,8 @@ class ScoreCommand {
                                 : (options_.agent.empty() ? "model " : "agent ") + Author();
     const std::string page = out_ / "report.html";
     RETURN_IF_ERROR(WriteFileAtomically(out_ / "score.json", result.json + "\n"));
+    if (has_model() && result.summary.infrastructure_failures == 0)
+      RETURN_IF_ERROR(MarkScoreFinished(out_));
     // The score stands if the cluster rejects the summary, which only its dashboard would show.
     if (Client* client = cluster_.connection())
       (void)client->Ask<ScoreList>(PutScore{result.summary});

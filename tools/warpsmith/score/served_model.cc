@@ -95,10 +95,16 @@ Result<ScoredModel> DiscoverModel(const ScoreOptions& options) {
                   "needs a model list and --models");
     list += fmt::format("[{0}]\nagent = \"{0}\"\n", options.agent);
   }
+  ModelIdentity identity{.address = url};
+  const ModelServer probed{.model = card.id, .dialect = FindDialect(DialectOf(url, card))};
+  if (probed.dialect != nullptr) {
+    ASSIGN_OR_RETURN(identity, IdentifyModel(probed, {.server = server}));
+  }
   return ScoredModel{.name = card.id.empty() ? url.substr(url.find("//") + 2) : card.id,
                      .entry = "served",
                      .list_text = list,
-                     .context_tokens = card.context_tokens};
+                     .context_tokens = card.context_tokens,
+                     .identity = std::move(identity)};
 }
 
 Result<ScoredModel> ListedModel(const ScoreOptions& options) {
@@ -120,11 +126,17 @@ Result<ScoredModel> ListedModel(const ScoreOptions& options) {
   ASSIGN_OR_RETURN(const ModelList list,
                    LoadModels(model.list_file, {.samples = false, .samples_from = model.entry}));
   ASSIGN_OR_RETURN(const ModelServer* server, FindModel(list, model.entry));
-  if (server->embedded) return model;
+  if (server->embedded) {
+    ASSIGN_OR_RETURN(model.identity, IdentifyModel(*server, server->replicas.front()));
+    return model;
+  }
   // One reachable replica is enough. A hosted API may take its key differently on this route.
   Result<std::vector<ModelCard>> cards;
-  for (const Replica& replica : server->replicas)
-    if (cards = FetchModelCards(replica.server, ""); cards) break;
+  for (const Replica& replica : server->replicas) {
+    if (cards = FetchModelCards(replica.server, ""); !cards) continue;
+    ASSIGN_OR_RETURN(model.identity, IdentifyModel(*server, replica));
+    break;
+  }
   if (!cards) return tl::unexpected(cards.error());
   for (const ModelCard& card : *cards)
     if (server->model.empty() || card.id == server->model)

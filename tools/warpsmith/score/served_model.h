@@ -5,16 +5,18 @@
 #include <string>
 
 #include "common/base/result.h"
+#include "tools/warpsmith/score/model_identity.h"
 #include "tools/warpsmith/score/options.h"
 
 namespace warpsmith {
 
 struct ScoredModel {
-  std::string name;            // It names the score, and identifies the stored replies.
-  std::string entry = {};      // This is the model's name in the workers' list.
-  std::string list_file = {};  // For --model, this is the list of a private cluster.
-  std::string list_text = {};  // For --url, this is the list to write. It holds no key.
-  int64_t context_tokens = 0;  // It is 0 unless the server reports it.
+  std::string name;             // It names the score.
+  std::string entry = {};       // This is the model's name in the workers' list.
+  std::string list_file = {};   // For --model, this is the list of a private cluster.
+  std::string list_text = {};   // For --url, this is the list to write. It holds no key.
+  int64_t context_tokens = 0;   // It is 0 unless the server reports it.
+  ModelIdentity identity = {};  // It is unknown for the model of a running cluster.
 };
 
 // Asks the server at `options.url` for its model's name, dialect and context length.

@@ -27,15 +27,12 @@ constexpr size_t kMaxPublishedLevels = 64;
 constexpr std::string_view kFaster = "faster";
 
 // Returns the turn whose infrastructure failure leaves the answer without a verdict, or null. An
-// episode that ended early counts with the turns that it has, and so does one with a correct turn
-// beside an unsupported one.
+// episode with a correct turn beside an unsupported one has a verdict.
 const AnswerTurn* FailedTurn(const ScoreAnswer& answer) {
   const bool solved =
       std::ranges::any_of(answer.turns, &AnswerVerdict::correct, &AnswerTurn::verdict);
   for (const AnswerTurn& turn : answer.turns)
-    if (turn.verdict.failed_to_evaluate() && !(solved && turn.verdict.unsupported) &&
-        (turn.candidate || &turn == answer.turns.data()))
-      return &turn;
+    if (turn.verdict.failed_to_evaluate() && !(solved && turn.verdict.unsupported)) return &turn;
   return nullptr;
 }
 
@@ -52,7 +49,8 @@ double SpeedupAgainst(const AnswerVerdict& verdict, std::string_view baseline) {
 ScoredSample SampleOf(const ScoreAnswer& answer, const std::string& baseline) {
   ScoredSample sample;
   for (const auto& [candidate, verdict] : answer.turns)
-    if (candidate) sample.AddTurn(verdict.outcome, SpeedupAgainst(verdict, baseline));
+    if (candidate && !verdict.compile_timeout)
+      sample.AddTurn(verdict.outcome, SpeedupAgainst(verdict, baseline));
   return sample;
 }
 
@@ -181,7 +179,6 @@ class Listing {
   Json results = Json::array(), unscored = Json::array();
   std::set<std::string> devices;
   std::map<std::string, int64_t> untimed;  // It counts correct answers by their missing baseline.
-  int64_t short_episodes = 0;
   int64_t direct = 0;
   int64_t resized = 0;
 
@@ -191,7 +188,6 @@ class Listing {
     for (const auto& [candidate, verdict] : answer.turns)
       if (candidate && (verdict.correct() || !shown->correct())) shown = &verdict;
     if (!shown->device.empty()) devices.insert(shown->device);
-    short_episodes += answer.ended_early ? 1 : 0;
     direct += shown->direct ? 1 : 0;
     resized += shown->resized ? 1 : 0;
     Json speedups = Json::object();
@@ -211,7 +207,6 @@ class Listing {
                        {"source", answer.source},
                        {"outcome", shown->outcome},
                        {"message", shown->correct() && !shown->resized ? "" : shown->message},
-                       {"ended_early", answer.ended_early},
                        {"host_code", shown->direct ? "direct" : "recorded"},
                        {"speedups", std::move(speedups)}});
   }
@@ -244,11 +239,6 @@ std::vector<std::string> CoverageWarnings(const LevelTally& all, const Listing& 
         "Correct answers that run only at other sizes than the listed ones: {}. Their speed-ups do "
         "not count. See --exact-sizes.",
         listing.resized));
-  if (listing.short_episodes > 0)
-    warnings.push_back(fmt::format(
-        "Episodes that a failure or a cancellation ended early: {}. They count with the "
-        "turns that they have.",
-        listing.short_episodes));
   for (const auto& [baseline, count] : listing.untimed)
     warnings.push_back(fmt::format(
         "Correct answers without a timing against {}: {}. Its fast_p counts them as slower.",
@@ -310,6 +300,7 @@ ScoreResult Summarize(const ScoreSheet& sheet, size_t samples) {
   score["levels"] = std::move(by_level);
   score["tolerance"] = ToleranceJson(sheet);
   score["depth"] = ToString(sheet.depth);
+  score["reused"] = {{"answers", sheet.reused_answers}, {"evaluations", sheet.reused_evaluations}};
   score["warnings"] = warnings;
   score["unscored"] = std::move(listing.unscored);
   score["results"] = std::move(listing.results);

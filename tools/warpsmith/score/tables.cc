@@ -105,6 +105,9 @@ std::string ScoreText(const Json& score) {
       score["name"].get<std::string>(), score["device_name"].get<std::string>(),
       score["tolerance"]["text"].get<std::string>(), FailuresByCause(score["results"]),
       CorrectnessTable(score, rows), score["depth"] == "verify" ? "" : SpeedTable(score, rows));
+  if (const Json& reused = score["reused"]; reused["answers"] != 0 || reused["evaluations"] != 0)
+    text += fmt::format("\nReused from earlier calls: {} sampled answers and {} evaluations.\n",
+                        JsonLine(reused["answers"]), JsonLine(reused["evaluations"]));
   if (score["missing"] != 0)
     text += fmt::format("\nProblems without an answer: {}. score.json lists them.\n",
                         JsonLine(score["missing"]));
