@@ -44,7 +44,9 @@ struct FakeModelServer {
       const std::string from =
           body.contains("kwargs") ? body["kwargs"]["weights_path"] : body["model_path"];
       if (!Read(from)) return Reply(false);
-      EXPECT_TRUE(paused);
+      const auto going = ParseWeightsName(version), coming = ParseWeightsName(from);
+      const bool changes_run = going && coming && !going->HasSameRun(*coming);
+      EXPECT_EQ(paused, path == "/collective_rpc" || !changes_run);
       if (body.value("flush_cache", false)) ++cache_resets;
       EXPECT_TRUE(from == "base" || adapters.empty());
       weights = std::filesystem::path(from).filename();

@@ -137,6 +137,10 @@ class Reader {
       json << toml::json_formatter(request);
       server.extra = json.str();
     }
+    // `warpsmith up` starts pullers only for a model that can be trained.
+    if (server.dialect == nullptr || !CheckTrainable(server))
+      for (Replica& replica : server.replicas)
+        if (!replica.puller.socket.empty()) replica.puller = {};
     return server;
   }
 

@@ -169,6 +169,15 @@ TEST_F(ModelListTest, NamesTheDialectThatCannotBeTrained) {
   EXPECT_THAT(CheckTrainable(models->at("b")).error().message, HasSubstr("no `base`"));
 }
 
+TEST_F(ModelListTest, OnlyAModelThatCanBeTrainedHasALocalPuller) {
+  ::setenv(kModelSocketsVariable, "/sockets", 1);
+  const auto models = Load("[own]\nbase = 'm'\n[served]\nurl = 'http://x/v1'\ndialect = 'vllm'\n");
+  ::unsetenv(kModelSocketsVariable);
+  ASSERT_TRUE(models) << models.error().message;
+  EXPECT_NE(models->at("own").replicas.at(0).puller.url, "");
+  EXPECT_EQ(models->at("served").replicas.at(0).puller.url, "");
+}
+
 TEST_F(ModelListTest, EachReplicaHasAPullerAndOnlyThePullerReadsTheAdminKey) {
   ASSERT_TRUE(WriteFileAtomically(folder_.path() / "key", "ordinary"));
   const auto at_worker = Load(

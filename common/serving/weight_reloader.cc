@@ -1,6 +1,7 @@
 #include "common/serving/weight_reloader.h"
 
 #include "common/serving/core/reply_json.h"
+#include "common/serving/core/weights_name.h"
 #include "common/wire/json.h"
 
 namespace warpsmith {
@@ -10,6 +11,13 @@ std::string TextAt(const std::string& body, const char* pointer) {
   const Json json = ParseJson(body);
   const Json::json_pointer at(pointer);
   return json.contains(at) && json.at(at).is_string() ? json.at(at).get<std::string>() : "";
+}
+
+// Another run's replies must not go on with the next weights. SGLang lets them finish first, unless
+// it is paused.
+bool ReplacesAnotherRun(const std::string& next, const std::string& served) {
+  const auto coming = ParseWeightsName(next), going = ParseWeightsName(served);
+  return coming && going && !coming->HasSameRun(*going);
 }
 
 }  // namespace
@@ -35,7 +43,8 @@ void WeightReloader::ResumeIfLeftPaused(const std::string& served) {
 Status WeightReloader::Reload(const std::string& next, const std::string& served, KvCacheUse cache,
                               const std::function<void(bool died)>& on_failure) {
   running_.reset();
-  if (Status paused = Pause(cache); !paused) {
+  if (Status paused = !IsVllm() && ReplacesAnotherRun(next, served) ? Status() : Pause(cache);
+      !paused) {
     if (served != kLoading) (void)Resume();  // It may have paused all the same.
     return paused;
   }

@@ -137,7 +137,7 @@ class House {
   }
 
   static bool StartsPuller(const ModelServer& model, size_t index) {
-    return !model.replicas[index].puller.socket.empty() && CheckTrainable(model);
+    return !model.replicas[index].puller.socket.empty();
   }
 
   // Workers and the learner inherit these variables. No other thread runs yet.
