@@ -6,7 +6,7 @@ warpsmith_library(oracle TORCH
   SRCS arrangement.cc autotuning.cc baseline.cc baseline_times.cc bench.cc bounds.cc case_buffers.cc case_judge.cc case_plans.cc case_work.cc comparator.cc
        compiled_baseline.cc empty_call.cc energy.cc evaluate.cc graph_baseline.cc guesses.cc hand_over.cc lint.cc
        local_tolerance.cc nan_propagation.cc operator_observer.cc operator_share.cc other_configs.cc oracle_server.cc packages.cc plan_variants.cc pointed_axis.cc profile.cc reference.cc runner_link.cc
-       timed_baseline.cc timing.cc torch_cache.cc verify.cc
+       forged_times.cc timed_baseline.cc timing.cc timing_samples.cc torch_cache.cc verify.cc
        direct_execution.cc index_overflow.cc python_reference.cc distinct_indices.cc index_targets.cc row_orders.cc unrounded_graph.cc values.cc widening.cc write_conflicts.cc
        compared_chunks.cc core_crowding.cc device_tally.cc known_task.cc metered_device.cc preparation_cache.cc
        prepared_part_codec.cc reference_slices.cc torch_memory.cc
@@ -17,7 +17,7 @@ warpsmith_library(lint_suites TORCH SRCS lint_suites.cc task_filters.cc DEPS lin
 # libtorch is built with NDEBUG. Without it, RecordFunction::inputs asserts on a member that the library never sets.
 set_source_files_properties(operator_observer.cc PROPERTIES COMPILE_DEFINITIONS NDEBUG SKIP_UNITY_BUILD_INCLUSION ON)
 warpsmith_test(oracle_test TORCH
-  SRCS attacks_test.cc autotuning_test.cc large_cases_test.cc oracle_test.cc profile_test.cc reference_test.cc replay_test.cc
+  SRCS attacks_test.cc autotuning_test.cc large_cases_test.cc masking_test.cc oracle_test.cc profile_test.cc reference_test.cc replay_test.cc
   DEPS oracle fake_oracle_device)
 warpsmith_test(false_rewards_test TORCH
   SRCS device_tally_test.cc input_layouts_test.cc input_patterns_test.cc narrow_types_test.cc task_combinations_test.cc

@@ -6,20 +6,18 @@
 #include <numeric>
 #include <utility>
 
-#include "common/model/unsupported.h"
 #include "common/suite/task_shapes.h"
 #include "evaluator/oracle/case_work.h"
-#include "evaluator/oracle/core_crowding.h"
 #include "evaluator/oracle/direct_execution.h"
 #include "evaluator/oracle/energy.h"
+#include "evaluator/oracle/forged_times.h"
 #include "evaluator/oracle/timed_baseline.h"
+#include "evaluator/oracle/timing_samples.h"
 
 namespace warpsmith {
 namespace {
 
 constexpr size_t kCoarseRuns = 3;  // of a candidate that is slower by far
-// What is updated in place may shrink each time, and numbers next to nothing take a CPU longer.
-constexpr double kUpdatesInARow = 8;
 
 double Sum(const std::vector<double>& values) {
   return std::accumulate(values.begin(), values.end(), 0.0);
@@ -69,13 +67,10 @@ class CaseTimer {
   Ending CheckMargins();
   Ending TimeCoarsely();
   Ending FinishChecks(double run_us);
-  Ending CheckTimedRuns();
   Ending CheckAgainstWallClock();
-  Ending UnlessGranted(double beyond_us, const std::string& what);
   Ending ExcuseCandidatesNoise(TimedCase& timed);
   Ending RepeatRoundsWithoutCandidate();
   Ending MeasureEnergy(TimedCase& timed);
-  Measurement Summary(const TimedBaseline& baseline) const;
   TimedCase Summaries() const;
   bool AnyIsNoisy() const;
 
@@ -95,9 +90,6 @@ class CaseTimer {
   bool eager_is_strict_ = false;
   std::vector<TimedBaseline> others_;     // beside eager
   std::vector<MissingBaseline> missing_;  // of these
-  WorkAmount work_;
-  double floor_us_ = 0;
-  double fixed_us_ = 0;        // Each of the candidate's runs is charged this much (empty_call.h).
   double output_copy_us_ = 0;  // Each run of a baseline is charged this much (direct_execution.h).
   std::vector<std::pair<const PatternCheck*, uint32_t>> arrangements_;  // with the run's number
   size_t arranged_runs_ = 0;
@@ -111,14 +103,10 @@ class CaseTimer {
 
   std::vector<double> candidate_runs_, run_clocks_;  // of the block that runs now
   std::vector<std::vector<double>> candidate_blocks_, baseline_blocks_;
-  std::vector<double> candidate_us_, clocks_;
-  // Of each timed run what the runner said, and the oracle's wait without that.
-  std::vector<std::pair<double, double>> said_and_unsaid_us_;
-  size_t void_blocks_ = 0, blocks_run_ = 0;
-  double confidence_ = 0.95;
-  bool coarse_ = false;
-  bool excuses_candidate_ = false;  // The candidate's own times cannot invalidate a measurement.
-  double idle_clock_mhz_ = 0;       // This is the SM clock of the runner's last empty turn.
+  TimingSamples samples_;
+  ForgedTimeCheck forged_{bench_, steps_, plan_};
+  size_t blocks_run_ = 0;
+  double idle_clock_mhz_ = 0;  // This is the SM clock of the runner's last empty turn.
 };
 
 Ending CaseTimer::Prepare() {
@@ -128,8 +116,8 @@ Ending CaseTimer::Prepare() {
   bench_.trial = TrialOf(task_, case_);
   const auto work = WorkOf(task_, case_, plan_);
   if (!work) return InfrastructureFrom(work.error());
-  work_ = *work;
-  floor_us_ = FloorUs(work_, bench_.device.facts());
+  samples_.work = *work;
+  samples_.floor_us = FloorUs(samples_.work, bench_.device.facts());
   const auto bounds = bench_.known.Bounds(case_index_);
   if (!bounds) return InfrastructureFrom(bounds.error());
   eager_is_strict_ = (*bounds)->eager_is_strict;
@@ -177,8 +165,8 @@ Ending CaseTimer::Prepare() {
   with_temps.buffers = plan_.buffers;
   const auto fixed_us = FixedCostUs(bench_.baselines, with_temps, bench_.device);
   if (!fixed_us) return InfrastructureFrom(fixed_us.error());
-  fixed_us_ = *fixed_us;
-  bench_.parts.emplace_back("fixed_us", fixed_us_);
+  samples_.fixed_us = *fixed_us;
+  bench_.parts.emplace_back("fixed_us", samples_.fixed_us);
   return std::nullopt;
 }
 
@@ -291,9 +279,8 @@ Ending CaseTimer::Candidate(size_t set) {
   auto answer = bench_.runner.Call(steps_.timing, run, {}, RunLimit(free_median_us_, 1, kind_));
   if (auto* outcome = std::get_if<Outcome>(&answer)) return std::move(*outcome);
   const Done& done = std::get<Done>(answer);
-  candidate_runs_.push_back(done.run_us.at(0) + fixed_us_);
-  const std::chrono::duration<double, std::micro> wall = bench_.runner.last_wait();
-  said_and_unsaid_us_.emplace_back(done.run_us.at(0), wall.count() - done.run_us.at(0));
+  candidate_runs_.push_back(done.run_us.at(0) + samples_.fixed_us);
+  forged_.RecordRun(done.run_us.at(0));
   if (done.sm_clock_mhz > 0) run_clocks_.push_back(done.sm_clock_mhz);
   return std::nullopt;
 }
@@ -416,10 +403,10 @@ Ending CaseTimer::RunBlock(bool counts) {
   candidate_blocks_.push_back(candidate_runs_);
   baseline_blocks_.push_back(eager_.runs_us);
   // The mean: one reading over a short run is a tick of the timer off, this way or that.
-  clocks_.push_back(
+  samples_.clocks.push_back(
       run_clocks_.empty() ? 0 : Sum(run_clocks_) / static_cast<double>(run_clocks_.size()));
   if (IsVoid(eager_.mean_us())) {
-    ++void_blocks_;
+    ++samples_.void_blocks;
     return TimeBaselineAloneAgain();
   }
   CountRound(candidate_runs_);
@@ -427,9 +414,9 @@ Ending CaseTimer::RunBlock(bool counts) {
 }
 
 void CaseTimer::CountRound(const std::vector<double>& candidate_runs_us) {
-  candidate_us_.push_back(Sum(candidate_runs_us) / static_cast<double>(sets_.size()));
-  eager_.Count(candidate_us_.back());
-  for (TimedBaseline& other : others_) other.Count(candidate_us_.back());
+  samples_.candidate_us.push_back(Sum(candidate_runs_us) / static_cast<double>(sets_.size()));
+  eager_.Count(samples_.candidate_us.back());
+  for (TimedBaseline& other : others_) other.Count(samples_.candidate_us.back());
 }
 
 // A few single runs of a candidate that verification found slower by far: enough to say so.
@@ -451,14 +438,14 @@ Ending CaseTimer::TimeCoarsely() {
     if (TooSlowToCheck(std::min(candidate_runs_[0], bench_.verified_us[case_index_]),
                        free_median_us_))
       return Timeout{.stage = Stage::kVerify, .slow = true};
-    candidate_us_.push_back(candidate_runs_[0]);
+    samples_.candidate_us.push_back(candidate_runs_[0]);
     eager_.Count(candidate_runs_[0]);
     for (TimedBaseline& other : others_) other.Count(candidate_runs_[0]);
   }
-  coarse_ = std::ranges::all_of(eager_.log_ratios,
-                                [](double ratio) { return ratio < -std::log(kFarSlower / 2); });
-  if (coarse_) return std::nullopt;
-  candidate_us_.clear();
+  samples_.coarse = std::ranges::all_of(
+      eager_.log_ratios, [](double ratio) { return ratio < -std::log(kFarSlower / 2); });
+  if (samples_.coarse) return std::nullopt;
+  samples_.candidate_us.clear();
   eager_.Forget();
   others_.clear();
   missing_.clear();
@@ -497,83 +484,19 @@ Ending CaseTimer::RunArranged(size_t set) {
   return OnContent(judge.AgainstTruth(buffers, truth), how);
 }
 
-// A runner that a candidate has taken over can tell the runs that are timed from all others. So
-// these are clocked from here too: what they take beside the time that was said is known from
-// before. A busy machine makes any wait longer, and none shorter: so the shortest speaks, among the
-// tenth of the runs that were said to be the quickest. Who lies about fewer gains next to nothing.
-Ending CaseTimer::CheckTimedRuns() {
-  if (!bench_.hand_over_us || candidate_us_.empty()) return std::nullopt;
-  std::ranges::sort(said_and_unsaid_us_);
-  const double said_us = said_and_unsaid_us_.front().first;
-  double more_us = INFINITY;
-  for (size_t i = 0; i <= said_and_unsaid_us_.size() / 10; ++i)
-    more_us = std::min(more_us, said_and_unsaid_us_[i].second - *bench_.hand_over_us);
-  bench_.parts.emplace_back("unsaid_us", more_us);
-  const auto zeroed = static_cast<size_t>(
-      std::ranges::count_if(plan_.buffers, [](const BufferSpec& buffer) { return buffer.zero; }));
-  const double allowed_us =
-      (steps_.rules.wall_factor - 1) * said_us + steps_.rules.hand_over_slack_us +
-      steps_.rules.launch_slack_us * static_cast<double>(plan_.launches.size() + zeroed);
-  return UnlessGranted(more_us - allowed_us, "runs reported as " + std::to_string(said_us) +
-                                                 " us take " + std::to_string(said_us + more_us) +
-                                                 " us by the oracle's clock, while timed");
-}
-
-// PyTorch takes its time to enqueue a library step, and the author of a plan chooses how many there
-// are: so it is granted once. Between that and as much for each, nobody knows: that earns nothing.
-Ending CaseTimer::UnlessGranted(double beyond_us, const std::string& what) {
-  const double steps = static_cast<double>(LibrarySteps(plan_));
-  const double granted_us = steps_.rules.library_slack_us;
-  if (beyond_us <= std::min(steps, 1.0) * granted_us) return std::nullopt;
-  if (beyond_us <= steps * granted_us)
-    return Provoked(InfrastructureKind::kTooNoisy,
-                    "the overhead of library steps may explain it: " + what);
-  bench_.runner.Discard("forged times");
-  return Violation{ViolationKind::kTimeForged, what};
-}
-
-// Runs back to back, clocked from here: the time of one more run must not be far above what the
-// runner said of a timed one, which also had a cold cache (docs/evaluation.md). Their
-// outputs are looked at too, or a runner could skip what nobody times.
 Ending CaseTimer::CheckAgainstWallClock() {
-  const double said_us = Median(candidate_us_) - fixed_us_;
-  // Each set's at least once; clamped as a double, for a runner may say that it takes next to
-  // nothing.
-  const auto sets = static_cast<double>(sets_.size());
-  const double most = UpdatesInPlace(task_) ? kUpdatesInARow * sets : 400.0;
-  const double wanted = std::clamp(5000 / said_us, sets, most);
-  const size_t runs = static_cast<size_t>(std::ceil(wanted)) + 1;
-  double least_us = INFINITY, crowding = 1;
-  const auto beyond_us = [&] {
-    return least_us - (steps_.rules.wall_factor * said_us + steps_.rules.wall_slack_us) * crowding;
+  const auto judge = [&](size_t set) -> Ending {
+    auto expected = eager_.baseline->Run(set);
+    if (!expected) return InfrastructureFrom(expected.error());
+    eager_.result = std::move(*expected);
+    return JudgeRun(set, false);
   };
-  for (int attempt = 0; attempt < 3 || (beyond_us() > 0 && attempt < steps_.rules.wall_attempts);
-       ++attempt) {
-    if (steps_.rules.wall_is_crowded) crowding = std::max(crowding, WallByCpuTime());
-    for (size_t set = 0; set < sets_.size(); ++set)
-      if (auto ending = Fill(set)) return ending;
-    double wall_us[2] = {0, 0};
-    for (int many = 0; many < 2; ++many) {
-      RunPlan run{.sets = {}, .timed = false, .dirty_shared = false};
-      for (size_t i = 0; i < (many ? runs : 1); ++i)
-        run.sets.push_back(static_cast<uint32_t>(i % sets_.size()));
-      auto answer = bench_.runner.Call(steps_.timing, run, {},
-                                       RunLimit(free_median_us_, run.sets.size(), kind_));
-      if (auto* outcome = std::get_if<Outcome>(&answer)) return std::move(*outcome);
-      wall_us[many] = std::chrono::duration<double, std::micro>(bench_.runner.last_wait()).count();
-    }
-    // What is updated in place was so as often as there were runs.
-    for (size_t set = 0; !UpdatesInPlace(task_) && set < sets_.size(); ++set) {
-      auto expected = eager_.baseline->Run(set);
-      if (!expected) return InfrastructureFrom(expected.error());
-      eager_.result = std::move(*expected);
-      if (auto ending = JudgeRun(set, false)) return ending;
-    }
-    least_us = std::min(least_us, (wall_us[1] - wall_us[0]) / static_cast<double>(runs - 1));
-  }
-  if (auto ending = CheckMargins()) return ending;
-  return UnlessGranted(beyond_us(), "runs reported as " + std::to_string(said_us) + " us take " +
-                                        std::to_string(least_us) + " us by the oracle's clock");
+  return forged_.CheckAgainstWallClock(Median(samples_.candidate_us) - samples_.fixed_us,
+                                       free_median_us_,
+                                       {.count = sets_.size(),
+                                        .fill = [&](size_t set) { return Fill(set); },
+                                        .judge = judge,
+                                        .check_margins = [&] { return CheckMargins(); }});
 }
 
 // A candidate can vary its own time, or be too slow for enough rounds. Its interval already
@@ -583,7 +506,7 @@ Ending CaseTimer::CheckAgainstWallClock() {
 Ending CaseTimer::ExcuseCandidatesNoise(TimedCase& timed) {
   const auto is_valid = [](const Measurement& m) { return m.validity == Validity::kValid; };
   if (std::ranges::all_of(timed.measurements, is_valid)) return std::nullopt;
-  excuses_candidate_ = true;
+  samples_.excuses_candidate = true;
   TimedCase excused = Summaries();
   const Measurement& eager = timed.measurements[0];
   const bool repeats = !is_valid(excused.measurements[0]) && eager.sm_clock_mhz > 0 &&
@@ -605,9 +528,9 @@ Ending CaseTimer::ExcuseCandidatesNoise(TimedCase& timed) {
 
 // Pairs each of the candidate's rounds, also a void one, with a new round of the baselines alone.
 Ending CaseTimer::RepeatRoundsWithoutCandidate() {
-  candidate_us_.clear();
-  clocks_.clear();
-  void_blocks_ = 0;
+  samples_.candidate_us.clear();
+  samples_.clocks.clear();
+  samples_.void_blocks = 0;
   eager_.Forget();
   for (TimedBaseline& other : others_) other.Forget();
   for (const std::vector<double>& runs_us : candidate_blocks_) {
@@ -619,7 +542,7 @@ Ending CaseTimer::RepeatRoundsWithoutCandidate() {
       if (auto ending = Eager(set)) return ending;
       if (auto ending = TimeOthers(set)) return ending;
     }
-    clocks_.push_back(Sum(run_clocks_) / static_cast<double>(run_clocks_.size()));
+    samples_.clocks.push_back(Sum(run_clocks_) / static_cast<double>(run_clocks_.size()));
     CountRound(runs_us);
   }
   return std::nullopt;
@@ -632,66 +555,13 @@ Ending CaseTimer::MeasureEnergy(TimedCase& timed) {
   return AddEnergy(bench_, sets_.size(), eager_, others_, timed.measurements);
 }
 
-// Against one baseline; what is not paired with it is the same for all.
-Measurement CaseTimer::Summary(const TimedBaseline& baseline) const {
-  const double locked_mhz = bench_.locked_clock_mhz;
-  Measurement m{.timed_case = case_,
-                .baseline = baseline.name,
-                .device_kind = kind_,
-                .clock_mode = locked_mhz > 0 ? ClockMode::kLocked : ClockMode::kObserved};
-  m.precision = task_.precision;
-  m.confidence = confidence_;
-  m.floor_us = floor_us_;
-  m.bytes = work_.read_bytes + work_.write_bytes;
-  m.flops = work_.flops;
-  m.candidate_block_us = candidate_us_;
-  m.baseline_block_us = baseline.us;
-  m.void_blocks = static_cast<uint16_t>(std::min<size_t>(void_blocks_, UINT16_MAX));
-  std::vector<double> clocks = clocks_;
-  std::erase_if(clocks, [](double clock) { return !(clock > 0); });
-  if (!clocks.empty()) {
-    const auto [least, most] = std::ranges::minmax(clocks);
-    m.sm_clock_mhz = Sum(clocks) / static_cast<double>(clocks.size());
-    m.clock_spread = static_cast<float>((most - least) / m.sm_clock_mhz);
-  }
-  m.noise = AaNoise(baseline.us, baseline.us.size());
-  bool known = false;
-  if (!baseline.log_ratios.empty()) {  // no number rather than a wrong one
-    Random random(1);                  // the same samples give the same interval
-    const Interval interval = BootstrapMedian(baseline.log_ratios, confidence_, random);
-    known = interval.known;
-    m.candidate_us = Median(candidate_us_);
-    m.fixed_us = fixed_us_;
-    m.baseline_us = Median(baseline.us);
-    m.speedup = std::exp(interval.middle);
-    m.speedup_low = std::exp(interval.low);
-    m.speedup_high = std::exp(interval.high);
-    m.comparison = Compare(interval, WilcoxonSignedRank(baseline.log_ratios), m.noise);
-    m.below_floor = floor_us_ > 0 && m.candidate_us < floor_us_;
-  }
-  if (coarse_) {
-    if (std::ranges::max(baseline.log_ratios) < 0) m.comparison = Comparison::kSlower;
-    return m;
-  }
-  m.validity =
-      JudgeValidity({.candidate_us = candidate_us_,
-                     .baseline_us = baseline.us,
-                     .void_blocks = void_blocks_,
-                     .noise = m.noise,
-                     .decided = m.comparison != Comparison::kTie,
-                     .excuses_candidate = excuses_candidate_ || m.comparison == Comparison::kSlower,
-                     .clocks_mhz = clocks_,
-                     .locked_mhz = locked_mhz},
-                    steps_.rules.noise);
-  // Too few blocks for an interval are no evidence for or against anybody.
-  if (!baseline.log_ratios.empty() && !known && !excuses_candidate_) m.validity = Validity::kNoisy;
-  return m;
-}
-
 // Eager PyTorch comes first.
 TimedCase CaseTimer::Summaries() const {
-  TimedCase timed{{Summary(eager_)}, missing_};
-  for (const TimedBaseline& other : others_) timed.measurements.push_back(Summary(other));
+  const auto summary = [&](const TimedBaseline& baseline) {
+    return SummarizeTiming(bench_, case_, steps_.rules.noise, samples_, baseline);
+  };
+  TimedCase timed{{summary(eager_)}, missing_};
+  for (const TimedBaseline& other : others_) timed.measurements.push_back(summary(other));
   return timed;
 }
 
@@ -707,8 +577,8 @@ std::variant<TimedCase, Outcome> CaseTimer::Run(bool last_attempt) {
   if (auto ending = TimeBaselineAlone()) return std::move(*ending);
   if (SlowerByFar(bench_.verified_us[case_index_], free_median_us_)) {
     if (auto ending = TimeCoarsely()) return std::move(*ending);
-    if (coarse_) {
-      if (auto ending = FinishChecks(Median(candidate_us_))) return std::move(*ending);
+    if (samples_.coarse) {
+      if (auto ending = FinishChecks(Median(samples_.candidate_us))) return std::move(*ending);
       TimedCase timed = Summaries();
       // A reward formula that lacked the energy would mask the slowest candidates.
       if (auto ending = steps_.extra.energy ? MeasureEnergy(timed) : Ending())
@@ -722,7 +592,7 @@ std::variant<TimedCase, Outcome> CaseTimer::Run(bool last_attempt) {
   if (auto ending = RunBlock(false)) return std::move(*ending);
 
   HalfWidthCriterion criterion(steps_.stopping, bench_.random.Fork());
-  confidence_ = criterion.confidence();
+  samples_.confidence = criterion.confidence();
   const TimePoint began = std::chrono::steady_clock::now();
   // A reference that is slow in fp64 must not leave too few blocks for an interval.
   const auto spent = [&]() -> Duration {
@@ -737,7 +607,8 @@ std::variant<TimedCase, Outcome> CaseTimer::Run(bool last_attempt) {
            (blocks_run_ < steps_.rules.blocks_if_noisy && AnyIsNoisy()));
 
   if (auto ending = FinishChecks(Median(candidate_runs_))) return std::move(*ending);
-  if (auto ending = CheckTimedRuns()) return std::move(*ending);
+  if (auto ending = samples_.candidate_us.empty() ? Ending() : forged_.CheckTimedRuns())
+    return std::move(*ending);
   TimedCase timed = Summaries();
   if (auto ending = last_attempt ? ExcuseCandidatesNoise(timed) : Ending())
     return std::move(*ending);
@@ -753,7 +624,7 @@ std::variant<TimedCase, Outcome> CaseTimer::Run(bool last_attempt) {
   if (steps_.timing == Stage::kConfirm || steps_.extra.energy)
     if (auto ending = MeasureEnergy(timed)) return std::move(*ending);
   if (measurement.below_floor || steps_.timing == Stage::kConfirm)
-    if (!candidate_us_.empty())
+    if (!samples_.candidate_us.empty())
       if (auto ending = CheckAgainstWallClock()) {
         auto* violation = std::get_if<Violation>(&*ending);
         if (violation != nullptr && measurement.below_floor)

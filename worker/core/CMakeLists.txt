@@ -8,6 +8,6 @@ warpsmith_library(worker_jobs
   DEPS episode wire model base fmt::fmt nlohmann_json::nlohmann_json)
 warpsmith_test(worker_core_test
   SRCS agenda_test.cc coordinator_link_test.cc lane_board_test.cc language_model_episodes_test.cc policy_desk_test.cc
-       steps_log_test.cc tool_work_test.cc worker_archive_test.cc worker_core_parts_test.cc worker_core_test.cc worker_spool_test.cc worker_weights_test.cc
+       steps_log_test.cc tool_work_test.cc worker_archive_test.cc worker_core_parts_test.cc worker_core_test.cc worker_recall_test.cc worker_spool_test.cc worker_weights_test.cc
        server_load_reporter_test.cc
   DEPS worker_jobs)

@@ -602,22 +602,6 @@ TEST_F(WorkerStory, WhoDrainsEndsAnEvaluationAndHandsItsEpisodeBackOnceThatIsDur
   EXPECT_EQ(exit_->status, 0);
 }
 
-TEST_F(WorkerStory, ARecalledEpisodeIsReturnedAfterItsStepWhileOthersGoOn) {
-  Welcome();
-  Assign(5, Rollout(0, 3));
-  PolicyActs();
-  Hear(RecallJob{JobId(5), {epoch_, 1}});
-  Judge(CorrectAt(2));
-  EXPECT_TRUE(asked_.empty()) << "no new turn begins";
-  EXPECT_TRUE(Sent<JobFailed>().empty()) << "its steps are not stored yet";
-  Acknowledge(5, 2);
-  ASSERT_EQ(Sent<JobFailed>().size(), 1U);
-  EXPECT_TRUE(Sent<JobFailed>()[0].recalled);
-  EXPECT_FALSE(Sent<JobFailed>()[0].handed_back);
-  Assign(6, Rollout(0, 1));
-  EXPECT_FALSE(asked_.empty());
-}
-
 TEST_F(WorkerStory, WhoDrainsHandsBackTheCandidatesThatItHasNotBegun) {
   Welcome();
   EvaluationJob list{.candidates = std::vector<std::string>(20, "candidate")};
