@@ -79,9 +79,8 @@ TEST_F(Compilers, ACompilerThatLacksAPartIsTheMachines) {
 
 TEST_F(Compilers, ASourceThatBreaksTheLinkerHasProvokedItsFailure) {
   const auto pool = CompilerPool::Start({.program = program_});
-  const std::string text =
-      std::string(kControlLauncher) +
-      R"(extern "C" void solution() { asm(".section .data\n.byte solution\n.previous"); })";
+  std::string text = kControlLauncher;
+  text.insert(text.rfind('}'), R"(asm(".byte .");)");  // No address fits in a byte.
   std::promise<CompileDone> done;
   (*pool)->Submit({.text = text, .architecture = "x86_64", .form = CandidateForm::kLauncher},
                   [&](CompileDone result) { done.set_value(std::move(result)); });

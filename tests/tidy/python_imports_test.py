@@ -46,7 +46,7 @@ ARROWS: dict[str, Arrows] = {
         "openenv": ["client", "models", "owner_only", "prompts"],
         "trl": ["client", "completions"],
         "verifiers": ["client", "models"],
-        "verl": ["client", "models"],
+        "verl": ["client", "errors", "models"],
         "episodes": [
             "client",
             "errors",
@@ -57,12 +57,12 @@ ARROWS: dict[str, Arrows] = {
             "sent_suites",
         ],
         "rollouts": ["episodes", "prompts"],
-        "slime": ["client", "episodes", "rollouts"],
+        "slime": ["client", "episodes", "errors", "rollouts"],
         "verl_agent": ["client", "episodes", "rollouts"],
         "mcp_evaluation": ["client", "errors", "models", "sent_suites"],
         "mcp": ["client", "errors", "installation", "judging", "mcp_evaluation", "owner_only"],
         # These modules read run data through the client.
-        "run_data": ["client", "errors", "prompts"],
+        "run_data": ["client", "errors", "execution.triton_file", "prompts"],
         "demonstrations": ["client", "errors", "run_data"],
         "scoring": ["errors", "installation"],
         "scores": ["client", "errors"],
@@ -77,10 +77,11 @@ ARROWS: dict[str, Arrows] = {
     "warpsmith_engine": {
         "architecture": ["errors"],
         "messages": ["errors"],
-        "chat_format": ["errors", "messages"],
+        "literal_text": ["messages"],
+        "chat_format": ["errors", "literal_text", "messages"],
         "peft_folder": ["errors"],
         "models": ["assigned_gpus", "errors", "peft_folder"],
-        "distill": ["errors", "imports", "models"],
+        "distill": ["device_lock", "errors", "imports", "models"],
         "serve": [
             *("architecture", "attention_kernels", "device_lock", "errors", "expert_lora"),
             *("chat_format", "fused_norm", "imports", "messages", "models"),

@@ -21,8 +21,8 @@ constexpr size_t kMaxRecordedBuffers = 64;
 // until the end if its address is uploaded to device memory. Each slot is a temp. If there are too
 // many, they share one temp, with gaps between them that the oracle checks.
 //
-// The result is ResourceError if the live allocations exceed `limit_bytes`. The layout leaves room
-// for `spare_buffers` more buffers.
+// The result is ResourceError if the live allocations exceed `limit_bytes`, or the slots twice
+// that. The layout leaves room for `spare_buffers` more buffers.
 [[nodiscard]] std::optional<Outcome> LayOutTemps(uint64_t limit_bytes, ResolvedPlan& plan,
                                                  size_t spare_buffers = 0);
 
