@@ -32,11 +32,12 @@ int Report(const warpsmith::Status& entered, char* report, size_t report_bytes) 
 // `readable` holds one path per line. The function returns 0 on success. Otherwise it writes the
 // reason to `report`, and the caller must exit.
 extern "C" __attribute__((visibility("default"))) int warpsmith_enter_recorder_sandbox(
-    const char* readable, uint64_t memory_bytes, uint64_t cpu_seconds, char* report,
+    const char* readable, uint64_t memory_bytes, uint64_t cpu_seconds, bool threads, char* report,
     size_t report_bytes) {
-  return Report(warpsmith::EnterInterpreterSandbox(
-                    {.memory_bytes = memory_bytes, .cpu = std::chrono::seconds(cpu_seconds)},
-                    PathsIn(readable)),
+  return Report(warpsmith::EnterInterpreterSandbox({.memory_bytes = memory_bytes,
+                                                    .cpu = std::chrono::seconds(cpu_seconds),
+                                                    .threads = threads},
+                                                   PathsIn(readable)),
                 report, report_bytes);
 }
 

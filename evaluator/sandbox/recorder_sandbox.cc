@@ -1,6 +1,7 @@
 #include "evaluator/sandbox/recorder_sandbox.h"
 
 #include <fcntl.h>
+#include <sched.h>
 #include <seccomp.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
@@ -159,6 +160,10 @@ Status EnterInterpreterSandbox(const RecorderLimits& limits,
   calls.Allow("open", SCMP_A1(SCMP_CMP_MASKED_EQ, kWriteFlags, O_RDONLY));
   calls.Allow("openat", SCMP_A2(SCMP_CMP_MASKED_EQ, kWriteFlags, O_RDONLY));
   calls.Allow("sendto", SCMP_A4(SCMP_CMP_EQ, 0));  // It can reach only a connected peer.
+  if (limits.threads) {
+    calls.FailWith(ENOSYS, "clone3");  // It hides its flags, and libc falls back to clone.
+    calls.Allow("clone", SCMP_A0(SCMP_CMP_MASKED_EQ, CLONE_THREAD, CLONE_THREAD));
+  }
   return calls.Load();
 }
 

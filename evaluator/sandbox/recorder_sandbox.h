@@ -17,6 +17,7 @@ namespace warpsmith {
 struct RecorderLimits {
   uint64_t memory_bytes = 0;  // The address space may grow by this much.
   std::chrono::seconds cpu{};
+  bool threads = false;  // An interpreter may start threads, which inherit its confinement.
 };
 
 // The process can open no file afterwards, and can execute the program at `executable_fd`. It is an

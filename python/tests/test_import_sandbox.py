@@ -40,6 +40,15 @@ def test_the_code_cannot_write_a_file(marker: pathlib.Path, words: str) -> None:
     assert not marker.exists()
 
 
+def test_the_code_can_start_a_thread_but_no_process(marker: pathlib.Path) -> None:
+    thread = "import os, threading; threading.Thread().start()"
+    for line, status in ((thread, 0), (f"{thread}; os.fork()", 2)):
+        (marker.parent / "suite.yaml").write_text(SUITE.format(line))
+        command(
+            marker.parent, "import", "suite", "suite.yaml", f"--out={status}.yaml", status=status
+        )
+
+
 def test_trusted_code_runs_with_the_users_rights(
     marker: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -51,11 +51,13 @@ def enter(library: str, memory_bytes: int | None = None, cpu_seconds: int | None
     except OSError as why:
         raise UnavailableError(f"this machine has no sandbox for the import ({why})") from None
     number, text = ctypes.c_uint64, ctypes.c_char_p
-    confine.argtypes = [text, number, number, text, ctypes.c_size_t]
+    confine.argtypes = [text, number, number, ctypes.c_bool, text, ctypes.c_size_t]
     readable = os.fsencode("\n".join(path for path in sys.path if os.path.exists(path)))
     report = ctypes.create_string_buffer(1024)
     year_s = 365 * 24 * 3600
-    if confine(readable, memory_bytes or _NO_LIMIT, cpu_seconds or year_s, report, len(report)):
+    limits = memory_bytes or _NO_LIMIT, cpu_seconds or year_s
+    # Autograd starts a thread for each device, also for a fake one.
+    if confine(readable, *limits, True, report, len(report)):
         why_not = report.value.decode(errors="replace")
         raise UnavailableError(f"this machine has no sandbox for the import ({why_not})")
 

@@ -161,7 +161,7 @@ class _Server:
         report = ctypes.create_string_buffer(1024)
         limits = ctypes.c_uint64(_MEMORY_BYTES), ctypes.c_uint64(_CPU_SECONDS)
         enter = self._sandbox.warpsmith_enter_recorder_sandbox
-        if enter(readable, *limits, report, ctypes.c_size_t(len(report))) != 0:
+        if enter(readable, *limits, ctypes.c_bool(False), report, ctypes.c_size_t(len(report))) != 0:
             raise OSError(f"the sandbox cannot be entered: {report.value.decode()}")
 
 
