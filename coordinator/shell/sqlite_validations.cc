@@ -120,6 +120,17 @@ Result<std::vector<ValidationRound>> ReadValidations(Database& db, RunId run) {
   };
   RETURN_IF_ERROR(
       db.Each("SELECT * FROM validations WHERE run = ? ORDER BY number", add, run.value()));
+  // A round's jobs hold its device model. One that has no job yet has that of the round before it.
+  std::string model;
+  for (ValidationRound& round : rounds) {
+    const auto read = [&](const Row& row) -> Status {
+      model = row.Text(0);
+      return {};
+    };
+    RETURN_IF_ERROR(db.Each("SELECT model FROM jobs WHERE run = ? AND grp = ? AND episode = 0",
+                            read, run.value(), ValidationGroup(round.number, 0).value()));
+    round.device_model = model;
+  }
   return rounds;
 }
 

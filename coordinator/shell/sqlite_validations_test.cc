@@ -11,6 +11,7 @@
 #include "coordinator/core/testing.h"
 #include "coordinator/shell/sqlite_deletion.h"
 #include "coordinator/shell/sqlite_queries.h"
+#include "coordinator/shell/sqlite_validations.h"
 #include "coordinator/shell/step_pruner.h"
 #include "coordinator/shell/testing_store.h"
 
@@ -163,6 +164,17 @@ TEST_F(StoredValidationTest, ADeletedRunLeavesNoSampleOrFigure) {
   EXPECT_TRUE(
       db->Each("SELECT run FROM validation_samples UNION SELECT run FROM validation_figures",
                [](const Row&) { return Fail(ErrorCode::kInternal, "a row is left"); }));
+}
+
+TEST_F(StoredValidationTest, ARoundKeepsItsDeviceModel) {
+  const EpisodePlan plan{{.run = run_, .group = ValidationGroup(1, 0)}, relu_, 1, "H200"};
+  Write({ValidationChanged{.run = run_, .round = {.number = 1}},
+         JobAdded{.job = JobId(1), .plan = plan},
+         ValidationChanged{.run = run_, .round = {.number = 2}}});
+  const auto rounds = ReadValidations(*Connect(), run_);
+  ASSERT_TRUE(rounds);
+  ASSERT_EQ(rounds->size(), 2U);
+  for (const ValidationRound& round : *rounds) EXPECT_EQ(round.device_model, "H200");
 }
 
 TEST_F(StoredValidationTest, ARoundOfFormat12KeepsItsScoresAndHasNoEstimatesOrSamples) {
