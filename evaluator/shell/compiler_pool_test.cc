@@ -80,7 +80,8 @@ TEST_F(Compilers, ACompilerThatLacksAPartIsTheMachines) {
 TEST_F(Compilers, ASourceThatBreaksTheLinkerHasProvokedItsFailure) {
   const auto pool = CompilerPool::Start({.program = program_});
   std::string text = kControlLauncher;
-  text.insert(text.rfind('}'), R"(asm(".byte .");)");  // No address fits in a byte.
+  // One of the arrays is beyond the reach of a 32-bit relocation.
+  text.insert(text.rfind('}'), "static volatile char a[3UL << 30], b[3UL << 30]; a[0] = b[0];");
   std::promise<CompileDone> done;
   (*pool)->Submit({.text = text, .architecture = "x86_64", .form = CandidateForm::kLauncher},
                   [&](CompileDone result) { done.set_value(std::move(result)); });

@@ -43,5 +43,5 @@ def test_verl_calls_it_for_one_sample(gateway, starter, monkeypatch):
 
     good, bad = asyncio.run(two())
     assert good["score"] > 0 > bad["score"] and good["correct"]
-    with pytest.raises(warpsmith.Masked, match="is not finite"):
-        asyncio.run(module.compute_score("kernels", answer(starter), TASK, kind="correct ? log(-speedup) : 0"))
+    with pytest.raises(warpsmith.Masked, match="candidate_joules"):
+        asyncio.run(module.compute_score("kernels", answer(starter), TASK, kind="correct ? candidate_joules : 0"))

@@ -124,11 +124,11 @@ def test_bad_settings_are_named():
 
 @pytest.mark.usefixtures("simulated")
 def test_a_turn_without_a_reward_masks_the_episode(starter, caplog):
-    episode, messages = play([Reply(starter)], turns=2, reward="correct ? log(-speedup) : 0")
+    episode, messages = play([Reply(starter)], turns=2, reward="correct ? candidate_joules : 0")
     assert (messages[-1], episode.masked) == ([], True)
-    with pytest.raises(Masked, match="is not finite"):
+    with pytest.raises(Masked, match="candidate_joules"):
         _ = episode.reward
-    assert re.search(r"an episode is masked: .*log\(-.*is not finite", caplog.text)
+    assert re.search(r"an episode is masked: .*candidate_joules", caplog.text)
 
 
 class CharacterTokenizer:

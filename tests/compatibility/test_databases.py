@@ -134,6 +134,8 @@ def test_a_learner_with_an_empty_disk_resumes(database, storage, prefix, expecte
     reports = (tmp_path / f"house/learner/run-{run}").glob("*.report")
     unreported = [int(path.stem.split(".")[1]) for path in reports]
     shutil.rmtree(tmp_path / "house/learner")
+    with (tmp_path / "house/coordinator.toml").open("a") as settings:
+        settings.write("backup_every_s = 0\n")  # A backup would keep the replaced checkpoint.
     with running(tmp_path, database) as system:
         check_run_completes(system, interrupted)
         system.stop()

@@ -52,7 +52,7 @@ class Evaluation(BaseModel):
         """None: there is none, and the sample must not count."""
         own = self.formula_reward or {}
         if own.get("formula") == kind and own["problem"]:
-            logging.getLogger("warpsmith").warning("a candidate has no reward: %s", own["problem"])
+            logging.getLogger("warpsmith").warning("the reward formula has no value for a candidate: %s", own["problem"])
         elif self.rewards and kind not in self.rewards:
             raise ValueError(f"there is no reward `{kind}`; there are: {', '.join(self.rewards)}")
         return self.rewards.get(kind)

@@ -80,7 +80,7 @@ async def main():
     short = await play(Sample(label=TASK), max_new_tokens=50)
     assert (short.status, short.loss_mask) == (Sample.Status.TRUNCATED, [1] * 50)
     assert short.reward == -0.9
-    args.warpsmith = SETTINGS | {"reward": "correct ? log(-speedup) : 0"}
+    args.warpsmith = SETTINGS | {"reward": "correct ? candidate_joules : 0"}
     [error] = await asyncio.gather(play(Sample(label=TASK)), return_exceptions=True)
     assert isinstance(error, Masked), error
     assert len(model.exchanges) > len(model.replies), "a masked episode is played again"

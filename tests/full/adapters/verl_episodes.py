@@ -66,7 +66,7 @@ async def main():
     _, short = await play(50)
     assert short.batch["response_mask"].sum() == 50
     assert round(short.batch["rm_scores"].sum().item(), 5) == -0.9
-    masked = play(6000, reward="correct ? log(-speedup) : 0")
+    masked = play(6000, reward="correct ? candidate_joules : 0")
     [error] = await asyncio.gather(masked, return_exceptions=True)
     assert isinstance(error, Masked), error
     print("verl played the episode")

@@ -66,7 +66,7 @@ def test_an_agent_repairs_a_kernel_improves_it_and_is_scored(folder, model, agen
     check_repaired_and_improved(result, episode)
     assert model.keys == {"Bearer secret-of-the-operator"}
     requests = len(model.requests)
-    assert score(folder, agent)[1] == [episode]
+    assert score(folder, agent, "--same-model")[1] == [episode]
     assert len(model.requests) == requests, "the second call resumes"
 
 
