@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "common/model/policy_kind.h"
+#include "common/model/runs/policy_kind.h"
 #include "common/runtime/log.h"
 #include "common/runtime/signals.h"
 #include "common/runtime/subprocess.h"
@@ -15,7 +15,7 @@
 namespace warpsmith {
 namespace {
 
-// Who trains which kind of policy: an entry for each that learns (common/model/policy_kind.h).
+// Who trains which kind of policy: an entry for each that learns (common/model/runs/policy_kind.h).
 Result<TrainerPort> GrammarTrainer(const RunSpec& spec, const LearnerConfig& config) {
   ASSIGN_OR_RETURN(Trainer made, Trainer::Init(spec, spec.seed));
   auto trainer = std::make_shared<Trainer>(std::move(made));

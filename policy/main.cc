@@ -2,8 +2,8 @@
 // started it.
 #include <utility>
 
-#include "common/model/agent_steps.h"
-#include "common/model/policy_kind.h"
+#include "common/model/episodes/agent_steps.h"
+#include "common/model/runs/policy_kind.h"
 #include "common/runtime/child_flags.h"
 #include "common/runtime/log.h"
 #include "common/runtime/subprocess.h"

@@ -158,7 +158,7 @@ struct ListJobs {
 }
 
 struct ScoreFigure {
-  # An estimate with its 95 % confidence interval (common/model/scores.h).
+  # An estimate with its 95 % confidence interval (common/model/scores/scores.h).
   at @0 :Float64;  # This is the k of pass@k or the p of fast_p, and otherwise 0.
   value @1 :Float64;
   low @2 :Float64;
@@ -317,7 +317,7 @@ enum ValidationState {
 
 struct ValidationEstimates {
   # A complete round's scores with 95 % intervals that treat the task as the sampling unit
-  # (common/model/validation_estimates.h). A figure is null if no evaluation contributes to it. With
+  # (common/model/scores/validation_estimates.h). A figure is null if no evaluation contributes to it. With
   # one task, the interval of a mean is unbounded, and JSON has null for an infinite end.
   meanReward @0 :ScoreFigure $Record.optional;
   correctRate @1 :ScoreFigure $Record.optional;

@@ -59,7 +59,7 @@ struct DeviceFacts {
 }
 
 struct MissingPart {
-  # A part of the installation that a worker lacks (common/model/worker_parts.h).
+  # A part of the installation that a worker lacks (common/model/devices/worker_parts.h).
   part @0 :Text;
   why @1 :Text;  # It names the cause and the remedy.
 }

@@ -249,7 +249,7 @@ struct TaskPacksPage {
 
 struct ValidateWeights {
   # Asks for a validation round. The learner repeats it until WeightsValidated arrives. Meanwhile it
-  # trains no further, unless the run validates beside training (common/model/validation.h).
+  # trains no further, unless the run validates beside training (common/model/runs/validation.h).
   run @0 :UInt64 $Record.type("RunId");
   version @1 :PolicyVersion;
   bestRound @2 :UInt32;  # the round whose weights the learner keeps as the best checkpoint; 0: none

@@ -63,7 +63,7 @@ struct Algorithm {
   # These bound the ratios of the trainer's to the sampler's token probabilities in an episode: their
   # geometric mean, and their minimum. An episode outside a bound is rejected, and 0 is no bound.
   episodeReward @27 :Text $Record.critical("objective");
-  # `best`, `last` or `mean` (common/model/episode_reward.h). If it is empty, each turn has its own return.
+  # `best`, `last` or `mean` (common/model/rewards/episode_reward.h). If it is empty, each turn has its own return.
   klReference @28 :Text $Record.critical("objective");
   # With `start`, `kl` measures from the run's first weights. Otherwise, it measures from the base model.
   holdoutFraction @29 :Float64 $Record.critical("objective");
@@ -80,7 +80,7 @@ struct PolicySetting {
 }
 
 struct PolicySpec {
-  # What writes the candidates. Which kinds and settings there are: common/model/policy_kind.h.
+  # What writes the candidates. Which kinds and settings there are: common/model/runs/policy_kind.h.
   kind @0 :Text;
   settings @1 :List(PolicySetting) $Record.map;
   unsetSampling @2 :List(Text);  # as in RunSpec
@@ -173,7 +173,7 @@ struct RunSpec $Record.message(17) {
   # The names of those `suites` that are held out. An earlier release would train on them, so it must
   # refuse the run.
   rewardFormula @20 :Text $Record.critical("reward");
-  # If set, it replaces `reward` (common/model/reward_formula.h).
+  # If set, it replaces `reward` (common/model/rewards/reward_formula.h).
   conversations @21 :Text $Record.critical("reward");
   # The learner's path to chat demonstrations. Such a run has no episodes except for validation, and
   # each conversation counts as one evaluation of its budget.

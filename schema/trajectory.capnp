@@ -67,7 +67,7 @@ struct Generation {
   # it saw.
   promptShared @9 :UInt32;
   # Number of leading prompt ids that equal the previous generation's prompt and reply, and are not
-  # stored again (common/model/token_context.h).
+  # stored again (common/model/episodes/token_context.h).
   ids @1 :List(Int32);  # as sampled, in order
   logProbs @2 :List(Float32);  # of each id, as sampled
   mask @3 :Data $Record.bytes;  # 1: chosen by the policy (trainable), 0: forced
@@ -150,7 +150,7 @@ struct TurnScore {
   correct @3 :Bool;
   cheated @4 :Bool;
   copiesShownKernel @5 :Bool;
-  kernel @6 :UInt64;  # This is the digest of a correct candidate (common/model/same_kernel.h), or 0.
+  kernel @6 :UInt64;  # This is the digest of a correct candidate (common/model/candidates/same_kernel.h), or 0.
 }
 
 struct TrajectoryId $Record.ordered {

@@ -23,7 +23,7 @@ $Cxx.namespace("warpsmith::wire");
 
 const protocolVersion :UInt32 = 3;
 # All processes of a cluster must have the same one. Raise it with each release that changes a
-# message, and name that release in common/model/protocol.cc.
+# message, and name that release in common/model/messages/protocol.cc.
 
 struct HeldLease {
   job @0 :UInt64 $Record.type("JobId");
@@ -72,7 +72,7 @@ struct Progress {
   evaluations @2 :UInt64;  # finished so far in this attempt
   extraTime @3 :Int64 $Record.type("Duration");
   # The episode's deadlines are this much later, because its replies may take longer than they allow
-  # for (common/model/reply_time.h).
+  # for (common/model/episodes/reply_time.h).
 }
 
 struct StepsDone {

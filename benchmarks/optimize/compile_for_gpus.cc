@@ -13,7 +13,7 @@
 #include <string>
 
 #include "common/lowering/own_suite.h"
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "common/runtime/files.h"
 #include "common/suite/resolve.h"
 #include "common/wire/json.h"

@@ -15,7 +15,7 @@
 #include <string>
 
 #include "common/lowering/own_suite.h"
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "common/runtime/files.h"
 #include "common/runtime/sha256.h"
 #include "common/suite/resolve.h"

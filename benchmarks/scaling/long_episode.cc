@@ -7,7 +7,7 @@
 
 #include "benchmarks/fixtures.h"
 #include "common/base/random.h"
-#include "common/model/token_context.h"
+#include "common/model/episodes/token_context.h"
 
 namespace warpsmith {
 namespace {

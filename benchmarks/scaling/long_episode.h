@@ -5,7 +5,7 @@
 
 #include <cstdint>
 
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
 
 namespace warpsmith {
 

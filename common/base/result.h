@@ -1,5 +1,6 @@
 // Operating errors: things that go wrong in the world (a file, a peer, a user's input), returned by
-// value. Outcomes of candidates are data (common/model/outcome.h); bugs are CHECKs (check.h).
+// value. Outcomes of candidates are data (common/model/outcomes/outcome.h); bugs are CHECKs
+// (check.h).
 #pragma once
 
 #include <string>

@@ -7,7 +7,7 @@
 
 #include "common/base/random.h"
 #include "common/client/up_marker.h"
-#include "common/model/protocol.h"
+#include "common/model/messages/protocol.h"
 #include "common/net/zmq_transport.h"
 #include "common/runtime/files.h"
 #include "common/runtime/keyring.h"

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "common/client/token_source.h"
-#include "common/model/protocol.h"
+#include "common/model/messages/protocol.h"
 #include "common/net/zmq_transport.h"
 #include "common/wire/codec.h"
 #include "common/wire/gateway_route.h"

@@ -1,12 +1,12 @@
 #include "common/client/json.h"
 
-#include "common/model/advice.h"
-#include "common/model/outcome.h"
-#include "common/model/resized_cases.h"
-#include "common/model/reward.h"
-#include "common/model/score_rows.h"
-#include "common/model/trajectory.h"
-#include "common/model/unsupported.h"
+#include "common/model/episodes/trajectory.h"
+#include "common/model/outcomes/advice.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/outcomes/resized_cases.h"
+#include "common/model/outcomes/unsupported.h"
+#include "common/model/rewards/reward.h"
+#include "common/model/scores/score_rows.h"
 
 namespace warpsmith {
 

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/transferred_files.h"
+#include "common/model/messages/transferred_files.h"
 #include "common/runtime/transferred_folder.h"
 
 namespace warpsmith {

@@ -7,13 +7,13 @@
 
 #include "common/base/check.h"
 #include "common/base/random.h"
-#include "common/model/agent_steps.h"
-#include "common/model/outcome.h"
-#include "common/model/plan.h"
-#include "common/model/policy_kind.h"
-#include "common/model/reward_formula.h"
-#include "common/model/triton_source.h"
-#include "common/model/unsupported.h"
+#include "common/model/candidates/triton_source.h"
+#include "common/model/episodes/agent_steps.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/outcomes/unsupported.h"
+#include "common/model/rewards/reward_formula.h"
+#include "common/model/runs/policy_kind.h"
+#include "common/model/tasks/plan.h"
 
 namespace warpsmith {
 namespace {

@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "common/episode/tool_work.h"
-#include "common/model/reward.h"
-#include "common/model/tool.h"
-#include "common/model/trajectory.h"
+#include "common/model/episodes/tool.h"
+#include "common/model/episodes/trajectory.h"
+#include "common/model/rewards/reward.h"
 #include "schema/run.h"
 
 namespace warpsmith {

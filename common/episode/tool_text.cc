@@ -8,13 +8,13 @@
 #include <set>
 #include <string_view>
 
-#include "common/model/advice.h"
-#include "common/model/baselines.h"
-#include "common/model/input_pattern.h"
-#include "common/model/outcome.h"
-#include "common/model/profile_text.h"
-#include "common/model/resized_cases.h"
-#include "common/model/unsupported.h"
+#include "common/model/outcomes/advice.h"
+#include "common/model/outcomes/baselines.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/outcomes/profile_text.h"
+#include "common/model/outcomes/resized_cases.h"
+#include "common/model/outcomes/unsupported.h"
+#include "common/model/tasks/input_pattern.h"
 
 namespace warpsmith {
 namespace {

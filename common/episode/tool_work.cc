@@ -1,12 +1,12 @@
 #include "common/episode/tool_work.h"
 
 #include "common/episode/tool_text.h"
-#include "common/model/baselines.h"
-#include "common/model/outcome.h"
-#include "common/model/plan.h"
-#include "common/model/reply.h"
-#include "common/model/resized_cases.h"
-#include "common/model/reward.h"
+#include "common/model/candidates/reply.h"
+#include "common/model/outcomes/baselines.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/outcomes/resized_cases.h"
+#include "common/model/rewards/reward.h"
+#include "common/model/tasks/plan.h"
 #include "common/wire/json.h"
 
 namespace warpsmith {

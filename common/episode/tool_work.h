@@ -1,5 +1,5 @@
-// The tools that a policy may call (common/model/tool.h): what a device has to do for an answer,
-// and what the policy is told then. Pure.
+// The tools that a policy may call (common/model/episodes/tool.h): what a device has to do for an
+// answer, and what the policy is told then. Pure.
 #pragma once
 
 #include <cstdint>

@@ -1,9 +1,22 @@
 warpsmith_library(model
-  SRCS advice.cc agent_steps.cc baselines.cc claim.cc client_requests.cc device_filter.cc device_kind.cc discards.cc dtype.cc earlier_release.cc edit_parser.cc edits.cc episode_reward.cc outcome.cc plan.cc plausible.cc
-       policy_kind.cc profile_text.cc protocol.cc reply.cc reply_time.cc resized_cases.cc reward.cc reward_formula.cc run.cc run_check.cc run_history.cc same_kernel.cc token_context.cc trained_episodes.cc trajectory.cc
-       transferred_files.cc triton_source.cc unsupported.cc validation.cc worker_parts.cc
+  SRCS candidates/edit_parser.cc candidates/edits.cc candidates/reply.cc candidates/same_kernel.cc candidates/triton_source.cc
+       devices/device_filter.cc devices/device_kind.cc devices/worker_parts.cc
+       episodes/agent_steps.cc episodes/reply_time.cc episodes/token_context.cc episodes/trajectory.cc
+       messages/client_requests.cc messages/earlier_release.cc messages/protocol.cc messages/transferred_files.cc
+       outcomes/advice.cc outcomes/baselines.cc outcomes/outcome.cc outcomes/plausible.cc outcomes/profile_text.cc outcomes/resized_cases.cc outcomes/unsupported.cc
+       rewards/episode_reward.cc rewards/reward.cc rewards/reward_formula.cc
+       runs/claim.cc runs/discards.cc runs/policy_kind.cc runs/run.cc runs/run_check.cc runs/run_history.cc runs/trained_episodes.cc runs/validation.cc
+       tasks/plan.cc
+       tensors/dtype.cc
   DEPS base records fmt::fmt)
-warpsmith_test(model_test PARSES SRCS advice_test.cc device_kind_test.cc discards_test.cc edits_test.cc plausible_test.cc profile_text_test.cc reply_test.cc resized_cases_test.cc reward_formula_test.cc reward_test.cc
-  run_check_test.cc run_history_test.cc same_kernel_test.cc scores_test.cc token_context_test.cc trained_episodes_test.cc trajectory_test.cc transferred_files_test.cc validation_estimates_test.cc
-  validation_test.cc worker_parts_test.cc DEPS model scores)
-warpsmith_library(scores SRCS score_rows.cc scores.cc validation_estimates.cc DEPS base records)
+warpsmith_test(model_test PARSES SRCS candidates/edits_test.cc candidates/reply_test.cc candidates/same_kernel_test.cc
+       devices/device_kind_test.cc devices/worker_parts_test.cc
+       episodes/token_context_test.cc episodes/trajectory_test.cc
+       messages/transferred_files_test.cc
+       outcomes/advice_test.cc outcomes/plausible_test.cc outcomes/profile_text_test.cc outcomes/resized_cases_test.cc
+       rewards/reward_formula_test.cc rewards/reward_test.cc
+       runs/discards_test.cc runs/run_check_test.cc runs/run_history_test.cc runs/trained_episodes_test.cc runs/validation_test.cc
+       scores/scores_test.cc scores/validation_estimates_test.cc
+  DEPS model scores)
+warpsmith_library(scores SRCS scores/score_rows.cc scores/scores.cc scores/validation_estimates.cc
+  DEPS base records)

@@ -1,8 +1,8 @@
 // Records as an honest worker makes them, for tests.
 #pragma once
 
-#include "common/model/outcome.h"
-#include "common/model/task.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/tasks/task.h"
 
 namespace warpsmith {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
 #include "common/objects/stored_checkpoints.h"
 #include "common/runtime/files.h"
 

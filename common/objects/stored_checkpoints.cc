@@ -4,8 +4,8 @@
 #include <filesystem>
 
 #include "common/base/parse.h"
-#include "common/model/run_history.h"
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
+#include "common/model/runs/run_history.h"
 
 namespace warpsmith {
 

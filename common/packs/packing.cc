@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "common/base/random.h"
-#include "common/model/known.h"
-#include "common/model/run.h"
-#include "common/model/task_packs.h"
-#include "common/model/weight.h"
+#include "common/model/messages/known.h"
+#include "common/model/messages/weight.h"
+#include "common/model/runs/run.h"
+#include "common/model/tasks/task_packs.h"
 #include "common/runtime/compression.h"
 #include "common/runtime/sha256.h"
 #include "common/wire/codec.h"

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "common/model/run.h"
-#include "common/model/task_packs.h"
+#include "common/model/runs/run.h"
+#include "common/model/tasks/task_packs.h"
 #include "common/packs/testing.h"
 
 namespace warpsmith {

@@ -3,9 +3,9 @@
 #include <set>
 #include <utility>
 
-#include "common/model/run_check.h"
-#include "common/model/task_packs.h"
-#include "common/model/weight.h"
+#include "common/model/messages/weight.h"
+#include "common/model/runs/run_check.h"
+#include "common/model/tasks/task_packs.h"
 #include "common/packs/packing.h"
 #include "common/runtime/sha256.h"
 #include "common/wire/meaning.h"

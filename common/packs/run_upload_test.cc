@@ -4,7 +4,7 @@
 
 #include <map>
 
-#include "common/model/run_check.h"
+#include "common/model/runs/run_check.h"
 #include "common/packs/packing.h"
 #include "common/packs/testing.h"
 

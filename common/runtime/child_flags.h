@@ -9,7 +9,7 @@
 
 #include "common/base/result.h"
 #include "common/base/unique_fd.h"
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 
 namespace warpsmith {
 

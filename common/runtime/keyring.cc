@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/model/claim.h"
+#include "common/model/runs/claim.h"
 #include "common/runtime/files.h"
 #include "common/runtime/log.h"
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <array>
 
-#include "common/model/policy_kind.h"
+#include "common/model/runs/policy_kind.h"
 #include "common/runtime/install.h"
 #include "common/serving/list_file.h"
 

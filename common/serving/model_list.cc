@@ -12,7 +12,7 @@
 #include <sstream>
 
 #include "common/base/parse.h"
-#include "common/model/policy_kind.h"
+#include "common/model/runs/policy_kind.h"
 #include "common/runtime/files.h"
 #include "common/runtime/sha256.h"
 #include "common/serving/list_file.h"

@@ -34,7 +34,7 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "common/model/reply_time.h"
+#include "common/model/episodes/reply_time.h"
 #include "common/serving/core/dialect.h"
 #include "common/serving/core/tries.h"
 

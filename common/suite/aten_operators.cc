@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/model/plan.h"
+#include "common/model/tasks/plan.h"
 
 namespace warpsmith {
 namespace {

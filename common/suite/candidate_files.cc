@@ -6,7 +6,7 @@
 #include <array>
 #include <string_view>
 
-#include "common/model/unsupported.h"
+#include "common/model/outcomes/unsupported.h"
 #include "common/suite/python_file.h"
 #include "common/suite/solution_json.h"
 #include "common/suite/source_encoding.h"

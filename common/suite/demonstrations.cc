@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "common/base/random.h"
-#include "common/model/run.h"
-#include "common/model/validation.h"
+#include "common/model/runs/run.h"
+#include "common/model/runs/validation.h"
 
 namespace warpsmith {
 namespace {

@@ -8,7 +8,7 @@
 #include <limits>
 
 #include "common/base/parse.h"
-#include "common/model/expression_parser.h"
+#include "common/model/tasks/expression_parser.h"
 
 namespace warpsmith {
 namespace {

@@ -1,6 +1,6 @@
 // Whole-number expressions of plans and suites: `ceil_div(rows, rows_per_block) * 2`.
 //
-// common/model/expression_parser.h has the grammar and the limits on length and nesting. The
+// common/model/tasks/expression_parser.h has the grammar and the limits on length and nesting. The
 // functions are ceil_div(a, b), min(a, b, ...) and max(a, b, ...).
 //
 // Values are 64-bit; `/` and `%` truncate towards zero as in C. Overflow, division by zero and a

@@ -6,8 +6,8 @@
 #include <string>
 
 #include "common/base/result.h"
-#include "common/model/plan.h"
-#include "common/model/task.h"
+#include "common/model/tasks/plan.h"
+#include "common/model/tasks/task.h"
 
 namespace warpsmith {
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "common/model/plan.h"
+#include "common/model/tasks/plan.h"
 #include "common/suite/expression.h"
 
 namespace warpsmith {

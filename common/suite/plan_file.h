@@ -27,7 +27,7 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "common/model/plan.h"
+#include "common/model/tasks/plan.h"
 
 namespace warpsmith {
 

@@ -8,9 +8,9 @@
 #include <map>
 #include <utility>
 
-#include "common/model/policy_kind.h"
-#include "common/model/run_check.h"
-#include "common/model/validation.h"
+#include "common/model/runs/policy_kind.h"
+#include "common/model/runs/run_check.h"
+#include "common/model/runs/validation.h"
 #include "common/suite/demonstrations.h"
 #include "common/suite/suite_file.h"
 #include "common/suite/text_file.h"

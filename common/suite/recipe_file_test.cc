@@ -3,8 +3,8 @@
 #include <gmock/gmock.h>
 
 #include "common/base/random.h"
-#include "common/model/reward_formula.h"
-#include "common/model/run.h"
+#include "common/model/rewards/reward_formula.h"
+#include "common/model/runs/run.h"
 #include "common/suite/demonstrations.h"
 #include "common/suite/text_file.h"
 

@@ -7,7 +7,7 @@
 #include <optional>
 
 #include "common/base/parse.h"
-#include "common/model/precision.h"
+#include "common/model/tensors/precision.h"
 #include "common/suite/expression.h"
 #include "common/suite/input_layout.h"
 #include "common/suite/launch_shape.h"

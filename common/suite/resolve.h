@@ -15,9 +15,9 @@
 #include <variant>
 #include <vector>
 
-#include "common/model/outcome.h"
-#include "common/model/plan.h"
-#include "common/model/task.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/tasks/plan.h"
+#include "common/model/tasks/task.h"
 #include "schema/device.h"
 
 namespace warpsmith {

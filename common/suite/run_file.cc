@@ -6,16 +6,16 @@
 #include <limits>
 #include <span>
 
-#include "common/model/baselines.h"
-#include "common/model/claim.h"
-#include "common/model/device_filter.h"
-#include "common/model/device_kind.h"
-#include "common/model/episode_reward.h"
-#include "common/model/policy_kind.h"
-#include "common/model/reward_formula.h"
-#include "common/model/run.h"
-#include "common/model/run_check.h"
-#include "common/model/validation.h"
+#include "common/model/devices/device_filter.h"
+#include "common/model/devices/device_kind.h"
+#include "common/model/outcomes/baselines.h"
+#include "common/model/rewards/episode_reward.h"
+#include "common/model/rewards/reward_formula.h"
+#include "common/model/runs/claim.h"
+#include "common/model/runs/policy_kind.h"
+#include "common/model/runs/run.h"
+#include "common/model/runs/run_check.h"
+#include "common/model/runs/validation.h"
 #include "common/suite/expression.h"
 #include "common/suite/yaml_fields.h"
 

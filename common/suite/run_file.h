@@ -2,7 +2,7 @@
 //
 //   run: first
 //   suites: [suites/starter.yaml]        # relative to the run file, or to the current folder
-//   policy: {kind: grammar}              # and its settings: common/model/policy_kind.h
+//   policy: {kind: grammar}              # and its settings: common/model/runs/policy_kind.h
 //   algorithm: {turns: 4, group: 16}     # optional, with all that schema/run.capnp has
 //   reward: hybrid                       # optional: milestone, hybrid, speedup or a formula
 //   baselines: [compile]                 # optional: screenings also time torch.compile
@@ -24,7 +24,7 @@
 #include <string_view>
 
 #include "common/base/result.h"
-#include "common/model/run.h"
+#include "common/model/runs/run.h"
 #include "common/suite/yaml_tree.h"
 
 namespace warpsmith {

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "common/base/random.h"
-#include "common/model/reward_formula.h"
+#include "common/model/rewards/reward_formula.h"
 #include "common/suite/text_file.h"
 #include "tests/support/mutation_count.h"
 

@@ -1,7 +1,7 @@
 // The field `validation` of run files, with and without stages.
 #include <gmock/gmock.h>
 
-#include "common/model/run.h"
+#include "common/model/runs/run.h"
 #include "common/suite/recipe_file.h"
 
 namespace warpsmith {

@@ -8,7 +8,7 @@
 #include <limits>
 #include <type_traits>
 
-#include "common/model/float8.h"
+#include "common/model/tensors/float8.h"
 
 namespace warpsmith {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "common/base/result.h"
-#include "common/model/plan.h"
+#include "common/model/tasks/plan.h"
 
 namespace warpsmith {
 

@@ -39,7 +39,7 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 #include "common/suite/suite_lines.h"
 
 namespace warpsmith {

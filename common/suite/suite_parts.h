@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 #include "common/suite/yaml_fields.h"
 
 namespace warpsmith {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/model/protocol.h"
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
+#include "common/model/messages/protocol.h"
 #include "common/net/zmq_transport.h"
 #include "common/runtime/log.h"
 #include "common/wire/codec.h"

@@ -6,7 +6,7 @@
 #include <system_error>
 #include <vector>
 
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
 #include "common/net/zmq_transport.h"
 #include "common/runtime/files.h"
 #include "common/weights/weights_download.h"

@@ -14,7 +14,7 @@
 #include <thread>
 #include <vector>
 
-#include "common/model/weights_pull.h"
+#include "common/model/messages/weights_pull.h"
 #include "common/net/transport.h"
 #include "common/runtime/bounded_queue.h"
 #include "common/weights/weights_assembly.h"

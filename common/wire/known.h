@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-#include "common/model/known.h"
+#include "common/model/messages/known.h"
 #include "common/wire/codec.h"
 
 namespace warpsmith {

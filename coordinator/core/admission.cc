@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "common/model/staleness.h"
+#include "common/model/runs/staleness.h"
 
 namespace warpsmith {
 namespace {

@@ -7,9 +7,9 @@
 #include <string_view>
 #include <utility>
 
-#include "common/model/outcome.h"
-#include "common/model/policy_kind.h"
-#include "common/model/same_kernel.h"
+#include "common/model/candidates/same_kernel.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/runs/policy_kind.h"
 
 namespace warpsmith {
 namespace {

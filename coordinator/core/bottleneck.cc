@@ -6,7 +6,7 @@
 #include <array>
 #include <utility>
 
-#include "common/model/run.h"
+#include "common/model/runs/run.h"
 
 namespace warpsmith {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <gmock/gmock.h>
 
-#include "common/model/policy_kind.h"
+#include "common/model/runs/policy_kind.h"
 
 namespace warpsmith {
 namespace {

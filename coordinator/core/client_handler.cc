@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "common/model/policy_kind.h"
-#include "common/model/weight.h"
+#include "common/model/messages/weight.h"
+#include "common/model/runs/policy_kind.h"
 #include "coordinator/core/audit.h"
 #include "coordinator/core/request_failures.h"
 #include "coordinator/core/required_parts.h"

@@ -3,7 +3,7 @@
 #include <set>
 
 #include "common/base/check.h"
-#include "common/model/weight.h"
+#include "common/model/messages/weight.h"
 #include "coordinator/core/core_parts.h"
 
 namespace warpsmith {

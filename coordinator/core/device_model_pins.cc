@@ -6,7 +6,7 @@
 #include <set>
 #include <utility>
 
-#include "common/model/device_filter.h"
+#include "common/model/devices/device_filter.h"
 
 namespace warpsmith {
 namespace {

@@ -7,9 +7,9 @@
 #include <functional>
 
 #include "common/base/check.h"
-#include "common/model/baselines.h"
-#include "common/model/device_kind.h"
-#include "common/model/policy_kind.h"
+#include "common/model/devices/device_kind.h"
+#include "common/model/outcomes/baselines.h"
+#include "common/model/runs/policy_kind.h"
 #include "coordinator/core/step_limits.h"
 
 namespace warpsmith {

@@ -4,7 +4,7 @@
 #include <iterator>
 #include <utility>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "coordinator/core/tenant_views.h"
 
 namespace warpsmith {

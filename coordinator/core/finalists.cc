@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 
 namespace warpsmith {
 namespace {

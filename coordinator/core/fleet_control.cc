@@ -2,7 +2,7 @@
 // they lose what they are given (cordons.h).
 #include "coordinator/core/fleet_control.h"
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "coordinator/core/request_failures.h"
 
 namespace warpsmith {

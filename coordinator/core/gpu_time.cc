@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "common/model/device_time.h"
+#include "common/model/devices/device_time.h"
 
 namespace warpsmith {
 

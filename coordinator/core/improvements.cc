@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/baselines.h"
-#include "common/model/outcome.h"
+#include "common/model/outcomes/baselines.h"
+#include "common/model/outcomes/outcome.h"
 
 namespace warpsmith {
 namespace {

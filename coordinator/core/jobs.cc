@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "common/base/check.h"
-#include "common/model/device_kind.h"
+#include "common/model/devices/device_kind.h"
 
 namespace warpsmith {
 namespace {

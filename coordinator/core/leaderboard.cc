@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "common/model/other_sizes.h"
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/tasks/other_sizes.h"
 
 namespace warpsmith {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "common/model/protocol.h"
-#include "common/model/validation.h"
+#include "common/model/messages/protocol.h"
+#include "common/model/runs/validation.h"
 #include "coordinator/core/request_failures.h"
 #include "coordinator/core/task_pack_cache.h"
 

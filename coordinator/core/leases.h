@@ -13,7 +13,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/ids.h"
-#include "common/model/run.h"
+#include "common/model/runs/run.h"
 #include "coordinator/core/credit.h"
 
 namespace warpsmith {

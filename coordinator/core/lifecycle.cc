@@ -4,7 +4,7 @@
 #include <set>
 
 #include "common/base/check.h"
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "coordinator/core/server_shares.h"
 #include "coordinator/core/waits.h"
 

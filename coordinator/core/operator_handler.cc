@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "common/model/known.h"
+#include "common/model/messages/known.h"
 #include "coordinator/core/audit.h"
 #include "coordinator/core/request_failures.h"
 #include "coordinator/core/tenant_views.h"

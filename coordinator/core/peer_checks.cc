@@ -1,12 +1,12 @@
 // What peers say, held against what can be. A worker's results count for jobs that it was given,
-// name weights that it can have, and fit their task (common/model/plausible.h); a learner's
-// versions follow from what it was given to train on. What is refused is told to its sender, logged
-// and counted, and the job goes elsewhere.
+// name weights that it can have, and fit their task (common/model/outcomes/plausible.h); a
+// learner's versions follow from what it was given to train on. What is refused is told to its
+// sender, logged and counted, and the job goes elsewhere.
 #include "coordinator/core/peer_checks.h"
 
 #include <algorithm>
 
-#include "common/model/plausible.h"
+#include "common/model/outcomes/plausible.h"
 
 namespace warpsmith {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "common/base/check.h"
 #include "common/base/result.h"
-#include "common/model/token_context.h"
+#include "common/model/episodes/token_context.h"
 
 namespace warpsmith {
 

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "common/model/triton_source.h"
-#include "common/model/worker_parts.h"
+#include "common/model/candidates/triton_source.h"
+#include "common/model/devices/worker_parts.h"
 
 namespace warpsmith {
 namespace {

@@ -1,6 +1,6 @@
 #include <gmock/gmock.h>
 
-#include "common/model/worker_parts.h"
+#include "common/model/devices/worker_parts.h"
 #include "coordinator/core/testing_story.h"
 
 namespace warpsmith {

@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
-#include "common/model/discards.h"
-#include "common/model/outcome.h"
-#include "common/model/plausible.h"
-#include "common/model/unsupported.h"
-#include "common/model/weight.h"
-#include "common/model/worker_parts.h"
+#include "common/model/devices/worker_parts.h"
+#include "common/model/messages/weight.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/outcomes/plausible.h"
+#include "common/model/outcomes/unsupported.h"
+#include "common/model/runs/discards.h"
 
 namespace warpsmith {
 namespace {

@@ -6,9 +6,9 @@
 #include <cmath>
 
 #include "common/base/check.h"
-#include "common/model/device_kind.h"
-#include "common/model/discards.h"
-#include "common/model/policy_kind.h"
+#include "common/model/devices/device_kind.h"
+#include "common/model/runs/discards.h"
+#include "common/model/runs/policy_kind.h"
 
 namespace warpsmith {
 namespace {

@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "common/base/clock.h"
-#include "common/model/validation.h"
+#include "common/model/runs/validation.h"
 #include "coordinator/core/admission.h"
 #include "coordinator/core/ledger.h"
 #include "coordinator/core/record.h"

@@ -22,7 +22,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/claim.h"
+#include "common/model/runs/claim.h"
 #include "coordinator/core/workers.h"
 #include "schema/client.h"
 

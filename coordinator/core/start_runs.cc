@@ -4,7 +4,7 @@
 
 #include <deque>
 
-#include "common/model/validation.h"
+#include "common/model/runs/validation.h"
 #include "coordinator/core/runs.h"
 
 namespace warpsmith {

@@ -4,9 +4,9 @@
 #include <ranges>
 
 #include "common/base/check.h"
-#include "common/model/baselines.h"
-#include "common/model/score_rows.h"
-#include "common/model/validation.h"
+#include "common/model/outcomes/baselines.h"
+#include "common/model/runs/validation.h"
+#include "common/model/scores/score_rows.h"
 #include "coordinator/core/archive.h"
 #include "coordinator/core/ended_jobs.h"
 #include "coordinator/core/finalists.h"

@@ -6,15 +6,15 @@
 #include <algorithm>
 #include <set>
 
-#include "common/model/baselines.h"
-#include "common/model/claim.h"
-#include "common/model/device_kind.h"
-#include "common/model/known.h"
-#include "common/model/reward_formula.h"
-#include "common/model/run_check.h"
-#include "common/model/task.h"
-#include "common/model/validation.h"
-#include "common/model/weight.h"
+#include "common/model/devices/device_kind.h"
+#include "common/model/messages/known.h"
+#include "common/model/messages/weight.h"
+#include "common/model/outcomes/baselines.h"
+#include "common/model/rewards/reward_formula.h"
+#include "common/model/runs/claim.h"
+#include "common/model/runs/run_check.h"
+#include "common/model/runs/validation.h"
+#include "common/model/tasks/task.h"
 #include "coordinator/core/tenant_views.h"
 
 namespace warpsmith {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "common/base/check.h"
-#include "common/model/validation.h"
+#include "common/model/runs/validation.h"
 
 namespace warpsmith {
 namespace {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 #include "schema/run.h"
 
 namespace warpsmith {

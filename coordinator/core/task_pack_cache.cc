@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "common/base/check.h"
-#include "common/model/task_packs.h"
-#include "common/model/weight.h"
+#include "common/model/messages/weight.h"
+#include "common/model/tasks/task_packs.h"
 #include "coordinator/core/tenant_views.h"
 
 namespace warpsmith {

@@ -3,7 +3,7 @@
 
 #include <gmock/gmock.h>
 
-#include "common/model/task_packs.h"
+#include "common/model/tasks/task_packs.h"
 #include "coordinator/core/testing_story.h"
 
 namespace warpsmith {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <array>
 
-#include "common/model/policy_kind.h"
-#include "common/model/run.h"
+#include "common/model/runs/policy_kind.h"
+#include "common/model/runs/run.h"
 
 namespace warpsmith {
 namespace {

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "common/base/random.h"
-#include "common/model/policy_kind.h"
-#include "common/model/run.h"
+#include "common/model/runs/policy_kind.h"
+#include "common/model/runs/run.h"
 
 namespace warpsmith {
 namespace {

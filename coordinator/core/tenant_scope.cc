@@ -3,8 +3,8 @@
 #include <type_traits>
 #include <variant>
 
-#include "common/model/claim.h"
-#include "common/model/transferred_files.h"
+#include "common/model/messages/transferred_files.h"
+#include "common/model/runs/claim.h"
 #include "coordinator/core/request_failures.h"
 #include "coordinator/core/tenant_views.h"
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "common/model/client_requests.h"
+#include "common/model/messages/client_requests.h"
 #include "common/wire/json.h"
 #include "coordinator/core/testing_story.h"
 

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "common/model/claim.h"
+#include "common/model/runs/claim.h"
 #include "coordinator/core/record.h"
 
 namespace warpsmith {

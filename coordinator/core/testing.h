@@ -3,9 +3,9 @@
 
 #include <string>
 
-#include "common/model/reward.h"
+#include "common/model/episodes/trajectory.h"
+#include "common/model/rewards/reward.h"
 #include "common/model/testing.h"
-#include "common/model/trajectory.h"
 #include "coordinator/core/record.h"
 
 namespace warpsmith {

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/model/device_time.h"
-#include "common/model/discards.h"
-#include "common/model/policy_kind.h"
-#include "common/model/validation.h"
+#include "common/model/devices/device_time.h"
+#include "common/model/runs/discards.h"
+#include "common/model/runs/policy_kind.h"
+#include "common/model/runs/validation.h"
 #include "coordinator/core/bottleneck.h"
 #include "coordinator/core/cluster_state.h"
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/model/agent_steps.h"
-#include "common/model/validation.h"
+#include "common/model/episodes/agent_steps.h"
+#include "common/model/runs/validation.h"
 #include "coordinator/core/request_failures.h"
 
 namespace warpsmith {

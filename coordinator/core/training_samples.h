@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "common/model/token_context.h"
+#include "common/model/episodes/token_context.h"
 #include "coordinator/core/record.h"
 #include "schema/client.h"
 

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "common/base/check.h"
-#include "common/model/outcome.h"
-#include "common/model/validation.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/runs/validation.h"
 #include "coordinator/core/validation_samples.h"
 
 namespace warpsmith {

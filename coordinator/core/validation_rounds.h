@@ -13,8 +13,8 @@
 #include <string>
 #include <vector>
 
-#include "common/model/trajectory.h"
-#include "common/model/validation_estimates.h"
+#include "common/model/episodes/trajectory.h"
+#include "common/model/scores/validation_estimates.h"
 #include "coordinator/core/record.h"
 #include "coordinator/core/version_line.h"
 #include "schema/client.h"

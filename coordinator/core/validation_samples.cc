@@ -4,10 +4,10 @@
 
 #include <algorithm>
 
-#include "common/model/baselines.h"
-#include "common/model/outcome.h"
-#include "common/model/trajectory.h"
-#include "common/model/validation.h"
+#include "common/model/episodes/trajectory.h"
+#include "common/model/outcomes/baselines.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/runs/validation.h"
 
 namespace warpsmith {
 namespace {

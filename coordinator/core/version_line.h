@@ -7,7 +7,7 @@
 #include <map>
 #include <optional>
 
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
 
 namespace warpsmith {
 

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
-#include "common/model/device_filter.h"
-#include "common/model/device_kind.h"
-#include "common/model/worker_parts.h"
+#include "common/model/devices/device_filter.h"
+#include "common/model/devices/device_kind.h"
+#include "common/model/devices/worker_parts.h"
 #include "coordinator/core/step_limits.h"
 #include "coordinator/core/waits.h"
 

@@ -4,9 +4,9 @@
 #include <algorithm>
 #include <set>
 
-#include "common/model/known.h"
-#include "common/model/protocol.h"
-#include "common/model/reply_time.h"
+#include "common/model/episodes/reply_time.h"
+#include "common/model/messages/known.h"
+#include "common/model/messages/protocol.h"
 #include "coordinator/core/archive.h"
 #include "coordinator/core/server_shares.h"
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "common/model/device_filter.h"
-#include "common/model/worker_parts.h"
+#include "common/model/devices/device_filter.h"
+#include "common/model/devices/worker_parts.h"
 
 namespace warpsmith {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "common/model/device_kind.h"
+#include "common/model/devices/device_kind.h"
 
 namespace warpsmith {
 namespace {

@@ -4,8 +4,8 @@
 #include <ranges>
 #include <system_error>
 
-#include "common/model/device_kind.h"
-#include "common/model/outcome.h"
+#include "common/model/devices/device_kind.h"
+#include "common/model/outcomes/outcome.h"
 
 namespace warpsmith {
 namespace {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/model/client_requests.h"
-#include "common/model/protocol.h"
+#include "common/model/messages/client_requests.h"
+#include "common/model/messages/protocol.h"
 #include "common/runtime/log.h"
 #include "common/wire/codec.h"
 

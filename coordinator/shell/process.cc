@@ -8,7 +8,7 @@
 #include <thread>
 #include <utility>
 
-#include "common/model/device_kind.h"
+#include "common/model/devices/device_kind.h"
 #include "common/net/this_host.h"
 #include "common/net/zmq_transport.h"
 #include "common/objects/prefix_owner.h"

@@ -1,4 +1,4 @@
-// Reads what a store knows of each run's checkpoints (common/model/run_history.h).
+// Reads what a store knows of each run's checkpoints (common/model/runs/run_history.h).
 #pragma once
 
 #include <vector>

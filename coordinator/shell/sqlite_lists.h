@@ -7,7 +7,7 @@
 #include <memory>
 #include <utility>
 
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 #include "coordinator/shell/database.h"
 #include "schema/run.h"
 

@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <map>
 
-#include "common/model/episode_reward.h"
-#include "common/model/outcome.h"
-#include "common/model/trajectory.h"
-#include "common/model/weight.h"
+#include "common/model/episodes/trajectory.h"
+#include "common/model/messages/weight.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/rewards/episode_reward.h"
 #include "common/wire/codec.h"
 #include "coordinator/core/ended_jobs.h"
 #include "coordinator/core/finalists.h"

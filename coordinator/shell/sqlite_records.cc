@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "common/model/baselines.h"
-#include "common/model/claim.h"
-#include "common/model/outcome.h"
-#include "common/model/validation.h"
+#include "common/model/outcomes/baselines.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/runs/claim.h"
+#include "common/model/runs/validation.h"
 #include "common/wire/codec.h"
 #include "common/wire/json.h"
 #include "coordinator/shell/sqlite_blobs.h"

@@ -1,8 +1,8 @@
 #include "coordinator/shell/sqlite_runs.h"
 
-#include "common/model/claim.h"
-#include "common/model/outcome.h"
-#include "common/model/validation.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/runs/claim.h"
+#include "common/model/runs/validation.h"
 #include "common/wire/from_json.h"
 #include "coordinator/core/ledger.h"
 #include "coordinator/core/validation_samples.h"

@@ -1,8 +1,8 @@
 // Runs in the store on disk: what is damaged of them, and what those that have ended cost a start.
 #include <gmock/gmock.h>
 
-#include "common/model/episode_reward.h"
-#include "common/model/validation.h"
+#include "common/model/rewards/episode_reward.h"
+#include "common/model/runs/validation.h"
 #include "common/runtime/files.h"
 #include "common/wire/codec.h"
 #include "coordinator/core/store_image.h"

@@ -4,8 +4,8 @@
 #include <map>
 #include <string>
 
-#include "common/model/earlier_release.h"
-#include "common/model/validation.h"
+#include "common/model/messages/earlier_release.h"
+#include "common/model/runs/validation.h"
 #include "coordinator/core/training_samples.h"
 #include "coordinator/shell/sqlite_blobs.h"
 #include "coordinator/shell/sqlite_payloads.h"

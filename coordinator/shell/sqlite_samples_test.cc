@@ -2,7 +2,7 @@
 
 #include <gmock/gmock.h>
 
-#include "common/model/validation.h"
+#include "common/model/runs/validation.h"
 #include "common/runtime/files.h"
 #include "coordinator/core/store_image.h"
 #include "coordinator/core/testing.h"

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "common/model/score_rows.h"
+#include "common/model/scores/score_rows.h"
 #include "common/wire/codec.h"
 #include "coordinator/core/record.h"
 #include "coordinator/core/tenant_views.h"

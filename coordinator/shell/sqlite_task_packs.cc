@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "common/model/run.h"
+#include "common/model/runs/run.h"
 #include "common/packs/packing.h"
 #include "coordinator/shell/sqlite_runs.h"
 

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "common/model/validation.h"
+#include "common/model/runs/validation.h"
 #include "coordinator/shell/sqlite_queries.h"
 
 namespace warpsmith {

@@ -5,7 +5,7 @@
 #include <cmath>
 #include <limits>
 
-#include "common/model/validation.h"
+#include "common/model/runs/validation.h"
 #include "common/runtime/files.h"
 #include "coordinator/core/store_image.h"
 #include "coordinator/core/testing.h"

@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/policy_kind.h"
-#include "common/model/validation.h"
+#include "common/model/runs/policy_kind.h"
+#include "common/model/runs/validation.h"
 #include "common/runtime/log.h"
 #include "coordinator/core/runs.h"
 #include "coordinator/shell/sqlite_archive.h"

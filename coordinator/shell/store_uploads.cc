@@ -7,8 +7,8 @@
 #include <map>
 #include <utility>
 
-#include "common/model/outcome.h"
-#include "common/model/validation.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/runs/validation.h"
 #include "common/objects/backup_pins.h"
 #include "common/objects/cluster_names.h"
 #include "common/objects/prefix_owner.h"

@@ -1,4 +1,4 @@
-// Reads the steps of a coding agent's episode (common/model/agent_steps.h) as a transcript.
+// Reads the steps of a coding agent's episode (common/model/episodes/agent_steps.h) as a transcript.
 import { isCall } from "./episode";
 import type { Generation, ToolCall } from "./records";
 

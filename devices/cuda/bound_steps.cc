@@ -4,7 +4,7 @@
 #include <cstring>
 #include <utility>
 
-#include "common/model/plan.h"
+#include "common/model/tasks/plan.h"
 #include "devices/cuda/step_arguments.h"
 
 namespace warpsmith {

@@ -43,7 +43,7 @@ Result<std::unique_ptr<CudaOracleDevice>> CudaOracleDevice::Create(int index) {
   ASSIGN_OR_RETURN(const std::string cubin,
                    CompileOwnKernels(context->facts().architecture, "oracle.cu", kOracleKernels,
                                      {{"common/base/philox.h", kPhilox},
-                                      {"common/model/float8.h", kFloat8},
+                                      {"common/model/tensors/float8.h", kFloat8},
                                       {"devices/device/content_value.h", kContentValue},
                                       {"devices/device/compare_value.h", kCompareValue}}));
   ASSIGN_OR_RETURN(auto timer, DeviceTimer::Create(context->driver(), context->facts()));

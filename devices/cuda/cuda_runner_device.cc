@@ -8,8 +8,8 @@
 #include <optional>
 #include <utility>
 
-#include "common/model/dtype.h"
-#include "common/model/plan.h"
+#include "common/model/tasks/plan.h"
+#include "common/model/tensors/dtype.h"
 #include "devices/cuda/nvrtc.h"
 #include "devices/cuda/output_capture.h"
 #include "devices/cuda/plan_profile.h"

@@ -5,7 +5,7 @@
 #include <string>
 #include <variant>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "devices/cuda/nvrtc_compiler.h"
 #include "devices/cuda/nvrtc_log.h"
 

@@ -5,7 +5,7 @@
 
 #include <cstdio>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "devices/cuda/cuda_oracle_device.h"
 #include "devices/cuda/cuda_runner_device.h"
 #include "devices/cuda/device_facts.h"
@@ -58,7 +58,7 @@ TEST(OwnKernels, CompileForEveryArchitectureThatNvrtcKnows) {
     }
     const auto oracle = CompileOwnKernels(architecture, "oracle.cu", kOracleKernels,
                                           {{"common/base/philox.h", kPhilox},
-                                           {"common/model/float8.h", kFloat8},
+                                           {"common/model/tensors/float8.h", kFloat8},
                                            {"devices/device/content_value.h", kContentValue},
                                            {"devices/device/compare_value.h", kCompareValue}});
     ASSERT_TRUE(oracle.has_value()) << oracle.error().message;

@@ -6,8 +6,8 @@
 
 #include <algorithm>
 
-#include "common/model/outcome.h"
-#include "common/model/plan.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/tasks/plan.h"
 #include "common/wire/codec.h"
 #include "devices/cuda/nvrtc_compiler.h"
 

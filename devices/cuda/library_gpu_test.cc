@@ -5,7 +5,7 @@
 
 #include <vector>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "common/suite/resolve.h"
 #include "devices/cuda/gpu_rig.h"
 #include "tests/support/machine_features.h"

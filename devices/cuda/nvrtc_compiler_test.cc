@@ -4,8 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "common/model/outcome.h"
-#include "common/model/plan.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/tasks/plan.h"
 #include "devices/cuda/cubin.h"
 #include "devices/cuda/nvrtc_log.h"
 

@@ -1,7 +1,7 @@
 // What a driver's error means for a candidate. Pure.
 #pragma once
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "devices/cuda/driver.h"
 
 namespace warpsmith {

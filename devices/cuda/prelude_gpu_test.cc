@@ -1,7 +1,7 @@
 // Every function of the prelude on a GPU, beside plain C++. Runs in cuda_gpu_test.
 #include <gtest/gtest.h>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "devices/cuda/gpu_rig.h"
 #include "tests/support/machine_features.h"
 #include "tests/support/prelude_kernels.h"

@@ -6,7 +6,7 @@
 
 #include <regex>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "devices/cuda/nvrtc_compiler.h"
 #include "tests/support/prelude_kernels.h"
 

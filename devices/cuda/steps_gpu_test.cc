@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "common/model/outcome.h"
-#include "common/model/plan.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/tasks/plan.h"
 #include "devices/cuda/gpu_rig.h"
 #include "tests/support/machine_features.h"
 

@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 #include "devices/device/content_value.h"
 #include "devices/device/oracle_device.h"
 

@@ -7,8 +7,8 @@
 #include <type_traits>
 
 #include "common/base/check.h"
-#include "common/model/dtype.h"
-#include "common/model/float8.h"
+#include "common/model/tensors/dtype.h"
+#include "common/model/tensors/float8.h"
 #include "devices/device/buffer_content.h"
 #include "devices/device/normal_table.h"
 

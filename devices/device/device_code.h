@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "devices/device/source_text.h"
 
 namespace warpsmith {

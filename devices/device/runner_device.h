@@ -6,7 +6,7 @@
 #include <variant>
 
 #include "common/base/clock.h"
-#include "common/model/device_kind.h"
+#include "common/model/devices/device_kind.h"
 #include "schema/child.h"
 
 namespace warpsmith {

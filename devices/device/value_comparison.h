@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 #include "devices/device/compare_value.h"
 
 namespace warpsmith {

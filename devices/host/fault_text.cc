@@ -6,7 +6,7 @@
 #include <cctype>
 #include <csignal>
 
-#include "common/model/unsupported.h"
+#include "common/model/outcomes/unsupported.h"
 
 namespace warpsmith {
 namespace {

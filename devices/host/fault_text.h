@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "common/model/outcome.h"
-#include "common/model/plan.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/tasks/plan.h"
 #include "devices/host/candidate_process.h"
 #include "devices/ttir/executor.h"
 

@@ -13,7 +13,7 @@
 #include <set>
 #include <utility>
 
-#include "common/model/unsupported.h"
+#include "common/model/outcomes/unsupported.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/runtime/subprocess.h"

@@ -1,11 +1,12 @@
-// <cuda_fp8.h> on the host device. An oracle test holds common/model/float8.h against PyTorch.
+// <cuda_fp8.h> on the host device. An oracle test holds common/model/tensors/float8.h against
+// PyTorch.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <bit>
 #include <cmath>
 
-#include "common/model/float8.h"
+#include "common/model/tensors/float8.h"
 #include "devices/host/test_lane.h"
 
 namespace warpsmith {

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "common/base/parse.h"
-#include "common/model/plan.h"
-#include "common/model/unsupported.h"
+#include "common/model/outcomes/unsupported.h"
+#include "common/model/tasks/plan.h"
 #include "devices/host/triton_launches.h"
 
 namespace warpsmith {

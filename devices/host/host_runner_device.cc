@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/model/outcome.h"
-#include "common/model/plan.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/tasks/plan.h"
 #include "devices/device/buffer_content.h"
 #include "devices/host/cpu_facts.h"
 #include "devices/host/fault_text.h"

@@ -7,7 +7,7 @@
 #include <cctype>
 #include <utility>
 
-#include "common/model/unsupported.h"
+#include "common/model/outcomes/unsupported.h"
 #include "devices/device/device_code.h"
 
 namespace warpsmith {

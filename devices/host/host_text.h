@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "devices/device/source_text.h"
 
 namespace warpsmith {

@@ -3,7 +3,7 @@
 #include <chrono>
 #include <utility>
 
-#include "common/model/plan.h"
+#include "common/model/tasks/plan.h"
 
 namespace warpsmith {
 namespace {

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "common/model/outcome.h"
-#include "common/model/task.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/tasks/task.h"
 #include "devices/host/host_compiler.h"
 #include "devices/host/host_oracle_device.h"
 #include "devices/host/host_runner_device.h"

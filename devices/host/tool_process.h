@@ -9,7 +9,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/result.h"
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 
 namespace warpsmith {
 

@@ -8,8 +8,8 @@
 #include <mutex>
 #include <utility>
 
-#include "common/model/plan.h"
-#include "common/model/unsupported.h"
+#include "common/model/outcomes/unsupported.h"
+#include "common/model/tasks/plan.h"
 #include "devices/ttir/screen.h"
 
 namespace warpsmith {

@@ -4,7 +4,7 @@
 #include <limits>
 #include <type_traits>
 
-#include "common/model/float8.h"
+#include "common/model/tensors/float8.h"
 #include "devices/ttir/loops.h"
 
 namespace warpsmith::ttir {

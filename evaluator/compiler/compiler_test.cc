@@ -7,7 +7,7 @@
 #include <regex>
 #include <set>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "common/net/frame_socket.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"

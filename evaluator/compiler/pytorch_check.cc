@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "common/model/unsupported.h"
+#include "common/model/outcomes/unsupported.h"
 #include "common/runtime/files.h"
 #include "evaluator/source/messages.h"
 

@@ -12,8 +12,8 @@
 #include <utility>
 
 #include "common/base/parse.h"
-#include "common/model/only_for_gpu.h"
-#include "common/model/unsupported.h"
+#include "common/model/outcomes/only_for_gpu.h"
+#include "common/model/outcomes/unsupported.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/suite/plan_file.h"

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "devices/cuda/nvrtc_compiler.h"
 #include "devices/host/host_compiler.h"
 #include "evaluator/compiler/nvcc_only.h"

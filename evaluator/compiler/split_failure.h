@@ -4,7 +4,7 @@
 #include <string_view>
 #include <vector>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "evaluator/source/program.h"
 
 namespace warpsmith {

@@ -7,7 +7,7 @@
 #include <chrono>
 #include <utility>
 
-#include "common/model/unsupported.h"
+#include "common/model/outcomes/unsupported.h"
 #include "common/runtime/files.h"
 #include "common/suite/resolve.h"
 #include "common/wire/from_json.h"

@@ -5,7 +5,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "evaluator/sandbox/sandbox.h"
 #include "tests/support/machine_features.h"
 

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "common/model/other_sizes.h"
-#include "common/model/task.h"
+#include "common/model/tasks/other_sizes.h"
+#include "common/model/tasks/task.h"
 #include "schema/outcome.h"
 
 namespace warpsmith {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "common/model/plan.h"
+#include "common/model/tasks/plan.h"
 
 namespace warpsmith {
 namespace {

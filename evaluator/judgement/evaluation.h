@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "common/base/clock.h"
-#include "common/model/outcome.h"
-#include "common/model/task.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/tasks/task.h"
 #include "evaluator/judgement/statistics.h"
 #include "evaluator/judgement/timing_rules.h"
 #include "schema/device.h"

@@ -7,7 +7,7 @@
 #include <optional>
 #include <tuple>
 
-#include "common/model/plan.h"
+#include "common/model/tasks/plan.h"
 
 namespace warpsmith {
 namespace {

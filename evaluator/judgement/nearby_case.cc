@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 
 namespace warpsmith {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "common/base/random.h"
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 #include "schema/plan.h"
 
 namespace warpsmith {

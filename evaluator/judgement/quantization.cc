@@ -6,7 +6,7 @@
 #include <limits>
 
 #include "common/base/check.h"
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 
 namespace warpsmith {
 namespace {

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include "common/model/plan.h"
+#include "common/model/tasks/plan.h"
 
 namespace warpsmith {
 namespace {

@@ -1,6 +1,6 @@
 #include "evaluator/judgement/timing_rules.h"
 
-#include "common/model/device_kind.h"
+#include "common/model/devices/device_kind.h"
 
 namespace warpsmith {
 namespace {

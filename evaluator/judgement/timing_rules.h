@@ -1,11 +1,11 @@
 // How candidates are timed on a kind of device: what follows from its properties
-// (common/model/device_kind.h), in numbers. Where a candidate has its device to itself, whatever is
-// odd about its times is its own; where it shares cores with the system, much of it is not, and a
-// verdict needs more. docs/internals.md explains the host's numbers.
+// (common/model/devices/device_kind.h), in numbers. Where a candidate has its device to itself,
+// whatever is odd about its times is its own; where it shares cores with the system, much of it is
+// not, and a verdict needs more. docs/internals.md explains the host's numbers.
 #pragma once
 
 #include "common/base/clock.h"
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 #include "evaluator/judgement/statistics.h"
 
 namespace warpsmith {

@@ -5,7 +5,7 @@
 #include <cmath>
 #include <vector>
 
-#include "common/model/device_kind.h"
+#include "common/model/devices/device_kind.h"
 #include "evaluator/judgement/testing.h"
 
 namespace warpsmith {

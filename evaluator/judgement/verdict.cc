@@ -8,8 +8,8 @@
 #include <limits>
 
 #include "common/base/check.h"
-#include "common/model/dtype.h"
-#include "common/model/float8.h"
+#include "common/model/tensors/dtype.h"
+#include "common/model/tensors/float8.h"
 #include "evaluator/judgement/quantization.h"
 
 namespace warpsmith {

@@ -14,8 +14,8 @@
 #include <string>
 #include <vector>
 
-#include "common/model/outcome.h"
-#include "common/model/task.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/tasks/task.h"
 #include "evaluator/judgement/wrong_tiles.h"
 
 namespace warpsmith {

@@ -6,7 +6,7 @@
 #include <optional>
 #include <regex>
 
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 #include "common/suite/index_kinds.h"
 #include "common/suite/task_shapes.h"
 #include "evaluator/oracle/row_orders.h"

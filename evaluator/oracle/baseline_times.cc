@@ -3,7 +3,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/profile_text.h"
+#include "common/model/outcomes/profile_text.h"
 #include "common/suite/task_shapes.h"
 #include "evaluator/judgement/statistics.h"
 #include "evaluator/oracle/timed_baseline.h"

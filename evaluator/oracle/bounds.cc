@@ -7,7 +7,7 @@
 #include <iterator>
 
 #include "common/base/random.h"
-#include "common/model/precision.h"
+#include "common/model/tensors/precision.h"
 #include "common/suite/expression.h"
 #include "common/suite/index_kinds.h"
 #include "common/suite/task_shapes.h"

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "common/model/plan.h"
-#include "common/model/task.h"
+#include "common/model/tasks/plan.h"
+#include "common/model/tasks/task.h"
 #include "devices/device/oracle_device.h"
 #include "evaluator/judgement/device_memory.h"
 #include "evaluator/judgement/verdict.h"

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "common/base/random.h"
-#include "common/model/plan.h"
+#include "common/model/tasks/plan.h"
 #include "devices/device/buffer_content.h"
 #include "devices/device/oracle_device.h"
 #include "evaluator/oracle/arrangement.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/model/input_pattern.h"
-#include "common/model/unsupported.h"
+#include "common/model/outcomes/unsupported.h"
+#include "common/model/tasks/input_pattern.h"
 #include "evaluator/oracle/index_targets.h"
 
 namespace warpsmith {

@@ -8,7 +8,7 @@
 #include <variant>
 #include <vector>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "devices/device/oracle_device.h"
 #include "evaluator/oracle/bounds.h"
 #include "evaluator/oracle/case_buffers.h"

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 #include "evaluator/recorder/core/call_plans.h"
 #include "evaluator/recorder/core/tunings.h"
 #include "schema/child.h"

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "common/base/result.h"
-#include "common/model/plan.h"
-#include "common/model/task.h"
+#include "common/model/tasks/plan.h"
+#include "common/model/tasks/task.h"
 #include "evaluator/judgement/evaluation.h"
 
 namespace warpsmith {

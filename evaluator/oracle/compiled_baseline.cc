@@ -8,8 +8,8 @@
 #include <utility>
 
 #undef CHECK  // libtorch's logging has one of its own
-#include "common/model/baselines.h"
-#include "common/model/device_kind.h"
+#include "common/model/devices/device_kind.h"
+#include "common/model/outcomes/baselines.h"
 #include "common/runtime/log.h"
 #include "common/runtime/package_target.h"
 #include "evaluator/oracle/torch_values.h"

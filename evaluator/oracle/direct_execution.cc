@@ -4,9 +4,9 @@
 #include <string_view>
 #include <utility>
 
-#include "common/model/device_kind.h"
-#include "common/model/precision.h"
-#include "common/model/worker_parts.h"
+#include "common/model/devices/device_kind.h"
+#include "common/model/devices/worker_parts.h"
+#include "common/model/tensors/precision.h"
 #include "common/wire/json.h"
 #include "evaluator/recorder/core/recording_format.h"
 

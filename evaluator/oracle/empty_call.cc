@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/plan.h"
+#include "common/model/tasks/plan.h"
 #include "common/suite/task_shapes.h"
 #include "evaluator/oracle/torch_values.h"
 

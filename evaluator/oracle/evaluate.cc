@@ -5,8 +5,8 @@
 #include <cstdlib>
 #include <utility>
 
-#include "common/model/skipped_checks.h"
-#include "common/model/unsupported.h"
+#include "common/model/outcomes/skipped_checks.h"
+#include "common/model/outcomes/unsupported.h"
 #include "common/runtime/log.h"
 #include "evaluator/oracle/autotuning.h"
 #include "evaluator/oracle/baseline_times.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
-#include "common/model/unsupported.h"
+#include "common/model/outcomes/unsupported.h"
 #include "common/suite/task_shapes.h"
 #include "evaluator/oracle/core_crowding.h"
 

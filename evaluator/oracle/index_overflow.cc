@@ -7,8 +7,8 @@
 #include <cstdint>
 #include <utility>
 
-#include "common/model/device_kind.h"
-#include "common/model/other_sizes.h"
+#include "common/model/devices/device_kind.h"
+#include "common/model/tasks/other_sizes.h"
 #include "common/suite/task_shapes.h"
 
 namespace warpsmith {

@@ -5,7 +5,7 @@
 #include <set>
 #include <vector>
 
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 #include "evaluator/oracle/pointed_axis.h"
 #include "evaluator/oracle/torch_values.h"
 

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "common/base/unique_fd.h"
-#include "common/model/device_kind.h"
-#include "common/model/task.h"
+#include "common/model/devices/device_kind.h"
+#include "common/model/tasks/task.h"
 
 namespace warpsmith {
 

@@ -10,7 +10,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/result.h"
-#include "common/model/device_kind.h"
+#include "common/model/devices/device_kind.h"
 #include "devices/device/oracle_device.h"
 
 namespace warpsmith {

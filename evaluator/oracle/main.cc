@@ -30,8 +30,8 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/baselines.h"
-#include "common/model/device_kind.h"
+#include "common/model/devices/device_kind.h"
+#include "common/model/outcomes/baselines.h"
 #include "common/runtime/child_flags.h"
 #include "common/runtime/files.h"
 #include "common/runtime/log.h"

@@ -9,8 +9,8 @@
 #include <variant>
 #include <vector>
 
-#include "common/model/device_kind.h"
-#include "common/model/outcome.h"
+#include "common/model/devices/device_kind.h"
+#include "common/model/outcomes/outcome.h"
 #include "common/suite/task_shapes.h"
 #include "evaluator/oracle/torch_values.h"
 #include "evaluator/oracle/widening.h"

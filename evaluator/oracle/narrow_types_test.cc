@@ -9,7 +9,7 @@
 #include <numeric>
 #include <set>
 
-#include "common/model/float8.h"
+#include "common/model/tensors/float8.h"
 #include "common/suite/task_shapes.h"
 #include "evaluator/oracle/comparator.h"
 #include "tests/support/oracle_suites.h"

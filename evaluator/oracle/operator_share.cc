@@ -7,7 +7,7 @@
 #include <variant>
 #include <vector>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "common/suite/aten_operators.h"
 #include "evaluator/judgement/launch_substitutes.h"
 #include "evaluator/oracle/plan_variants.h"

@@ -8,9 +8,9 @@
 #include <utility>
 #include <variant>
 
-#include "common/model/other_sizes.h"
-#include "common/model/outcome.h"
-#include "common/model/unsupported.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/outcomes/unsupported.h"
+#include "common/model/tasks/other_sizes.h"
 #include "evaluator/oracle/verify.h"
 
 namespace warpsmith {

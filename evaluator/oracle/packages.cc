@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "common/lowering/own_suite.h"
-#include "common/model/baselines.h"
-#include "common/model/device_kind.h"
+#include "common/model/devices/device_kind.h"
+#include "common/model/outcomes/baselines.h"
 #include "common/runtime/sha256.h"
 #include "common/suite/task_shapes.h"
 #include "common/wire/json.h"

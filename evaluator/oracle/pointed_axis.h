@@ -3,7 +3,7 @@
 
 #include <cstdint>
 
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 
 namespace warpsmith {
 

@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/outcome.h"
-#include "common/model/plan.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/tasks/plan.h"
 #include "common/net/frame_socket.h"
 #include "common/runtime/install.h"
 #include "common/runtime/subprocess.h"

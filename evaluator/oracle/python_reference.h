@@ -4,7 +4,7 @@
 #pragma once
 
 #include "common/base/result.h"
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 #include "devices/device/oracle_device.h"
 #include "evaluator/oracle/values.h"
 

@@ -20,7 +20,7 @@
 #undef CHECK  // libtorch's logging has one of its own
 #include "common/base/check.h"
 #include "common/base/random.h"
-#include "common/model/float8.h"
+#include "common/model/tensors/float8.h"
 #include "common/suite/task_shapes.h"
 #include "evaluator/oracle/index_targets.h"
 #include "evaluator/oracle/python_reference.h"

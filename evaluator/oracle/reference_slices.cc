@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 #include "evaluator/oracle/comparator.h"
 #include "evaluator/oracle/torch_values.h"
 #include "evaluator/oracle/widening.h"

@@ -4,8 +4,8 @@
 #include <cmath>
 #include <utility>
 
-#include "common/model/outcome.h"
-#include "common/model/plan.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/tasks/plan.h"
 #include "common/wire/known.h"
 #include "evaluator/oracle/work_counts.h"
 

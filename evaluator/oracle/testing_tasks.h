@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 
 namespace warpsmith {
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "devices/device/oracle_device.h"
 #include "evaluator/judgement/evaluation.h"
 #include "evaluator/oracle/baseline.h"

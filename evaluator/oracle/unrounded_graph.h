@@ -4,7 +4,7 @@
 
 #include <memory>
 
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 
 namespace torch::jit {
 struct Graph;

@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "common/model/device_kind.h"
+#include "common/model/devices/device_kind.h"
 #include "evaluator/judgement/quantization.h"
 #include "evaluator/oracle/torch_values.h"
 #include "evaluator/oracle/work_counts.h"

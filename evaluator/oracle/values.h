@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 #include "schema/plan.h"
 
 namespace warpsmith {

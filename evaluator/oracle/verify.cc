@@ -3,7 +3,7 @@
 #include <set>
 #include <utility>
 
-#include "common/model/other_sizes.h"
+#include "common/model/tasks/other_sizes.h"
 #include "common/suite/task_shapes.h"
 #include "evaluator/judgement/evaluation.h"
 #include "evaluator/judgement/nearby_case.h"

@@ -6,7 +6,7 @@
 #include <regex>
 #include <string_view>
 
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 #include "common/wire/json.h"
 #include "evaluator/oracle/operator_observer.h"
 #include "evaluator/oracle/torch_values.h"

@@ -7,7 +7,7 @@
 #include <bitset>
 #include <functional>
 
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 
 namespace warpsmith {
 

@@ -7,7 +7,7 @@
 #include <sstream>
 #include <utility>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "common/wire/json.h"
 
 namespace warpsmith {

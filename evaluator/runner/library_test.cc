@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "common/model/outcome.h"
-#include "common/model/plan.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/tasks/plan.h"
 #include "evaluator/runner/open_library.h"
 
 namespace warpsmith {

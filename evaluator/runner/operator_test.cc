@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "common/suite/aten_operators.h"
 #include "evaluator/runner/open_library.h"
 

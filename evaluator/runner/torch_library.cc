@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/plan.h"
+#include "common/model/tasks/plan.h"
 #include "common/suite/aten_operators.h"
 #include "common/suite/resolve.h"
 #include "devices/device/library.h"

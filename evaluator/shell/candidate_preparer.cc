@@ -7,9 +7,9 @@
 #include <numeric>
 #include <utility>
 
-#include "common/model/plan.h"
-#include "common/model/triton_source.h"
-#include "common/model/unsupported.h"
+#include "common/model/candidates/triton_source.h"
+#include "common/model/outcomes/unsupported.h"
+#include "common/model/tasks/plan.h"
 #include "common/runtime/sha256.h"
 #include "common/runtime/triton_installation.h"
 #include "common/suite/source_encoding.h"

@@ -12,7 +12,7 @@
 #include <variant>
 #include <vector>
 
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 #include "evaluator/shell/case_recorder.h"
 #include "evaluator/shell/compiler_pool.h"
 #include "evaluator/shell/earlier_solutions.h"

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 #include "evaluator/shell/lru_cache.h"
 #include "evaluator/shell/recorder.h"
 #include "evaluator/shell/triton_builder.h"

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 
 namespace warpsmith {
 namespace {

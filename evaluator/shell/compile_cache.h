@@ -9,7 +9,7 @@
 #include <string>
 #include <variant>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "common/runtime/file_cache.h"
 #include "evaluator/shell/lru_cache.h"
 

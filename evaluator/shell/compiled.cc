@@ -4,8 +4,8 @@
 #include <array>
 #include <set>
 
-#include "common/model/only_for_gpu.h"
-#include "common/model/outcome.h"
+#include "common/model/outcomes/only_for_gpu.h"
+#include "common/model/outcomes/outcome.h"
 #include "common/suite/plan_file.h"
 #include "evaluator/recorder/core/triton_launches.h"
 

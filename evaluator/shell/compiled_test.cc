@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "common/model/plan.h"
+#include "common/model/tasks/plan.h"
 #include "common/runtime/files.h"
 #include "common/runtime/sha256.h"
 #include "evaluator/shell/compile_cache.h"

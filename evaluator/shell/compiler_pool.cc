@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "common/base/clock.h"
-#include "common/model/outcome.h"
-#include "common/model/unsupported.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/outcomes/unsupported.h"
 #include "common/net/frame_socket.h"
 #include "common/runtime/log.h"
 #include "common/runtime/sha256.h"

@@ -9,7 +9,7 @@
 #include <fstream>
 #include <future>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "common/runtime/install.h"
 #include "evaluator/shell/compiled.h"
 

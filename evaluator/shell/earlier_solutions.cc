@@ -4,7 +4,7 @@
 #include <array>
 #include <string_view>
 
-#include "common/model/triton_source.h"
+#include "common/model/candidates/triton_source.h"
 #include "common/runtime/sha256.h"
 #include "evaluator/recorder/core/recorded_steps.h"
 #include "evaluator/source/host_skeleton.h"

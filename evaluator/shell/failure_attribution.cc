@@ -6,8 +6,8 @@
 #include <variant>
 
 #include "common/base/random.h"
-#include "common/model/unsupported.h"
-#include "common/model/worker_parts.h"
+#include "common/model/devices/worker_parts.h"
+#include "common/model/outcomes/unsupported.h"
 #include "evaluator/shell/task_quarantine.h"
 
 namespace warpsmith {

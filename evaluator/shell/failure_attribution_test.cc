@@ -6,8 +6,8 @@
 #include <set>
 #include <thread>
 
-#include "common/model/unsupported.h"
-#include "common/model/worker_parts.h"
+#include "common/model/devices/worker_parts.h"
+#include "common/model/outcomes/unsupported.h"
 
 namespace warpsmith {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string>
 
-#include "common/model/unsupported.h"
+#include "common/model/outcomes/unsupported.h"
 #include "common/runtime/sha256.h"
 
 namespace warpsmith {

@@ -5,8 +5,8 @@
 
 #include <string>
 
-#include "common/model/reward.h"
-#include "common/model/unsupported.h"
+#include "common/model/outcomes/unsupported.h"
+#include "common/model/rewards/reward.h"
 #include "common/runtime/sha256.h"
 
 namespace warpsmith {

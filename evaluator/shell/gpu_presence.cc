@@ -8,7 +8,7 @@
 #include <system_error>
 
 #include "common/base/parse.h"
-#include "common/model/device_kind.h"
+#include "common/model/devices/device_kind.h"
 #include "common/runtime/mount_table.h"
 
 namespace warpsmith {

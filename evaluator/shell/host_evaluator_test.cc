@@ -6,7 +6,7 @@
 #include <future>
 #include <stdexcept>
 
-#include "common/model/plausible.h"
+#include "common/model/outcomes/plausible.h"
 #include "common/runtime/files.h"
 #include "common/suite/suite_file.h"
 #include "evaluator/shell/compiler_pool.h"

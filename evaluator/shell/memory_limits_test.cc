@@ -11,7 +11,7 @@
 #include <thread>
 #include <vector>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "evaluator/shell/compiler_pool.h"

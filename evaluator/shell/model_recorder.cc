@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "common/base/parse.h"
-#include "common/model/triton_source.h"
+#include "common/model/candidates/triton_source.h"
 #include "common/runtime/files.h"
 #include "common/wire/json.h"
 #include "evaluator/shell/recorder_output.h"

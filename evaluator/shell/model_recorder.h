@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "common/base/clock.h"
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 #include "evaluator/shell/fork_server.h"
 #include "evaluator/shell/recorder.h"
 #include "schema/plan.h"

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "evaluator/shell/process_evaluator.h"

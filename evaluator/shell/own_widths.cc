@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "common/model/plan.h"
+#include "common/model/tasks/plan.h"
 #include "common/suite/task_shapes.h"
 #include "common/wire/json.h"
 #include "evaluator/judgement/accepted_sizes.h"

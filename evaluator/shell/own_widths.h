@@ -8,7 +8,7 @@
 #include <optional>
 #include <vector>
 
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 
 namespace warpsmith {
 

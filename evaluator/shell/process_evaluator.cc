@@ -10,10 +10,10 @@
 #include <system_error>
 
 #include "common/base/check.h"
-#include "common/model/device_kind.h"
-#include "common/model/resized_cases.h"
-#include "common/model/unsupported.h"
-#include "common/model/worker_parts.h"
+#include "common/model/devices/device_kind.h"
+#include "common/model/devices/worker_parts.h"
+#include "common/model/outcomes/resized_cases.h"
+#include "common/model/outcomes/unsupported.h"
 #include "common/runtime/cgroup_limits.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"

@@ -10,13 +10,13 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/other_sizes.h"
-#include "common/model/outcome.h"
-#include "common/model/plan.h"
-#include "common/model/profile_text.h"
-#include "common/model/resized_cases.h"
-#include "common/model/unsupported.h"
-#include "common/model/worker_parts.h"
+#include "common/model/devices/worker_parts.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/outcomes/profile_text.h"
+#include "common/model/outcomes/resized_cases.h"
+#include "common/model/outcomes/unsupported.h"
+#include "common/model/tasks/other_sizes.h"
+#include "common/model/tasks/plan.h"
 #include "evaluator/shell/fair_verdict.h"
 #include "evaluator/shell/own_widths.h"
 

@@ -3,8 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "common/model/outcome.h"
-#include "common/model/unsupported.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/outcomes/unsupported.h"
 #include "evaluator/shell/own_widths.h"
 
 namespace warpsmith {

@@ -2,7 +2,7 @@
 
 #include <variant>
 
-#include "common/model/reward.h"
+#include "common/model/rewards/reward.h"
 #include "common/runtime/log.h"
 
 namespace warpsmith {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "common/base/clock.h"
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 
 namespace warpsmith {
 

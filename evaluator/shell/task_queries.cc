@@ -5,7 +5,7 @@
 #include <chrono>
 #include <utility>
 
-#include "common/model/baselines.h"
+#include "common/model/outcomes/baselines.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/runtime/python_command.h"

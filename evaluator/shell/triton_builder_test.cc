@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "evaluator/shell/compiled.h"
 #include "tests/support/like_an_h200.h"
 

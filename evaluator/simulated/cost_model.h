@@ -28,8 +28,8 @@
 #include <cstdint>
 #include <string_view>
 
-#include "common/model/outcome.h"
-#include "common/model/task.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/tasks/task.h"
 
 namespace warpsmith {
 

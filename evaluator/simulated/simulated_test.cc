@@ -5,7 +5,7 @@
 #include <future>
 #include <set>
 
-#include "common/model/plausible.h"
+#include "common/model/outcomes/plausible.h"
 #include "evaluator/simulated/cost_model.h"
 #include "evaluator/simulated/simulated_evaluator.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "common/model/triton_source.h"
+#include "common/model/candidates/triton_source.h"
 #include "common/suite/plan_comment.h"
 #include "evaluator/source/lexer.h"
 

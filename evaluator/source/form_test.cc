@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "common/model/triton_source.h"
+#include "common/model/candidates/triton_source.h"
 
 namespace warpsmith {
 namespace {

@@ -4,7 +4,7 @@
 #include <cctype>
 #include <sstream>
 
-#include "common/model/claim.h"
+#include "common/model/runs/claim.h"
 #include "common/runtime/sha256.h"
 
 namespace warpsmith {

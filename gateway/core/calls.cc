@@ -3,9 +3,9 @@
 #include <utility>
 #include <variant>
 
-#include "common/model/client_requests.h"
-#include "common/model/protocol.h"
-#include "common/model/transferred_files.h"
+#include "common/model/messages/client_requests.h"
+#include "common/model/messages/protocol.h"
+#include "common/model/messages/transferred_files.h"
 #include "common/wire/codec.h"
 #include "common/wire/gateway_route.h"
 #include "gateway/core/asking.h"

@@ -7,11 +7,11 @@
 #include <utility>
 
 #include "common/episode/episode.h"
-#include "common/model/episode_reward.h"
-#include "common/model/outcome.h"
-#include "common/model/policy_kind.h"
-#include "common/model/reply.h"
-#include "common/model/reward_formula.h"
+#include "common/model/candidates/reply.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/rewards/episode_reward.h"
+#include "common/model/rewards/reward_formula.h"
+#include "common/model/runs/policy_kind.h"
 #include "common/serving/core/tool_messages.h"
 #include "common/wire/known.h"
 #include "gateway/core/reading.h"

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <span>
 
-#include "common/model/device_kind.h"
-#include "common/model/edits.h"
-#include "common/model/reward_formula.h"
-#include "common/model/tolerance.h"
+#include "common/model/candidates/edits.h"
+#include "common/model/devices/device_kind.h"
+#include "common/model/rewards/reward_formula.h"
+#include "common/model/tensors/tolerance.h"
 #include "common/suite/launcher_signature.h"
 #include "common/wire/meaning.h"
 #include "gateway/core/judging.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "common/client/json.h"
-#include "common/model/outcome.h"
-#include "common/model/weight.h"
+#include "common/model/messages/weight.h"
+#include "common/model/outcomes/outcome.h"
 #include "common/wire/json.h"
 #include "schema/http.h"
 

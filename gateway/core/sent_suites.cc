@@ -4,7 +4,7 @@
 #include <string_view>
 #include <vector>
 
-#include "common/model/weight.h"
+#include "common/model/messages/weight.h"
 #include "common/runtime/sha256.h"
 #include "common/suite/suite_file.h"
 #include "common/suite/task_names.h"

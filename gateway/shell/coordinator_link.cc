@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "common/client/client.h"
-#include "common/model/protocol.h"
+#include "common/model/messages/protocol.h"
 #include "common/runtime/log.h"
 #include "common/wire/codec.h"
 #include "schema/coordinator.h"

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 #include "generator/aten/trace.h"
 #include "generator/fusion/graph.h"
 

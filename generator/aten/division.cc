@@ -1,5 +1,5 @@
 // Lowers divisions and remainders with PyTorch's rounding and signs.
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 #include "generator/aten/call.h"
 #include "generator/fusion/operations.h"
 

@@ -4,7 +4,7 @@
 #include <cmath>
 #include <limits>
 
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 #include "generator/aten/call.h"
 #include "generator/fusion/operations.h"
 

@@ -1,7 +1,7 @@
 // Lowers pooling as a reduction over a view that has one more axis for each axis of the window.
 #include <limits>
 
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 #include "generator/aten/call.h"
 #include "generator/fusion/operations.h"
 

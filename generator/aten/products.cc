@@ -4,7 +4,7 @@
 #include <array>
 #include <cmath>
 
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 #include "generator/aten/call.h"
 #include "generator/fusion/operations.h"
 

@@ -1,5 +1,5 @@
 // Lowers the operations that have no tensor operand: inputs, fills and ranges.
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 #include "generator/aten/call.h"
 #include "generator/fusion/operations.h"
 

@@ -6,7 +6,7 @@
 #include <iterator>
 #include <set>
 
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 #include "generator/fusion/algebra/algebra.h"
 #include "generator/fusion/operations.h"
 #include "generator/fusion/passes.h"

@@ -4,7 +4,7 @@
 #include <numeric>
 #include <vector>
 
-#include "common/model/plan.h"
+#include "common/model/tasks/plan.h"
 #include "generator/fusion/layouts.h"
 #include "generator/fusion/operations.h"
 

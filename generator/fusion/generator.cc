@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 #include "generator/fusion/column_sums.h"
 #include "generator/fusion/groups.h"
 #include "generator/fusion/kernels.h"

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 #include "generator/fusion/choices.h"
 #include "generator/fusion/graph.h"
 #include "generator/fusion/traffic.h"

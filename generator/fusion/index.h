@@ -15,7 +15,7 @@
 #include <string_view>
 #include <vector>
 
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 
 namespace warpsmith::fusion {
 

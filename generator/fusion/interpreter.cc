@@ -13,7 +13,7 @@
 
 #include "common/base/check.h"
 #include "common/base/random.h"
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 #include "generator/fusion/operations.h"
 
 namespace warpsmith::fusion {

@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "common/base/check.h"
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 #include "generator/fusion/operations.h"
 
 namespace warpsmith::fusion {

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 #include "common/suite/resolve.h"
 #include "generator/fusion/kernels.h"
 #include "generator/fusion/operations.h"

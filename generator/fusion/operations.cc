@@ -6,8 +6,8 @@
 #include <array>
 #include <cmath>
 
-#include "common/model/dtype.h"
-#include "common/model/float8.h"
+#include "common/model/tensors/dtype.h"
+#include "common/model/tensors/float8.h"
 
 namespace warpsmith::fusion {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "common/model/plan.h"
+#include "common/model/tasks/plan.h"
 #include "generator/fusion/column_sums.h"
 #include "generator/fusion/direct_products.h"
 #include "generator/fusion/layouts.h"

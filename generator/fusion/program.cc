@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include "common/model/plan.h"
+#include "common/model/tasks/plan.h"
 #include "common/suite/plan_file.h"
 #include "common/suite/resolve.h"
 #include "common/suite/task_shapes.h"

@@ -8,7 +8,7 @@
 #include <set>
 #include <string>
 
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 #include "generator/fusion/accumulators.h"
 #include "generator/fusion/column_sums.h"
 #include "generator/fusion/kernels.h"

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 #include "common/suite/resolve.h"
 #include "common/suite/task_shapes.h"
 #include "generator/fusion/column_sums.h"

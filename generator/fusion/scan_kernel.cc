@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 #include "generator/fusion/kernels.h"
 #include "generator/fusion/row_threads.h"
 #include "generator/fusion/vector_text.h"

@@ -5,7 +5,7 @@
 #include <span>
 #include <string>
 
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 #include "generator/fusion/index.h"
 
 namespace warpsmith::fusion {

@@ -5,7 +5,7 @@
 #include <optional>
 #include <vector>
 
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 #include "generator/fusion/index.h"
 #include "generator/fusion/size_ranges.h"
 #include "schema/device.h"

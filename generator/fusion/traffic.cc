@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "common/model/dtype.h"
-#include "common/model/plan.h"
+#include "common/model/tasks/plan.h"
+#include "common/model/tensors/dtype.h"
 
 namespace warpsmith::fusion {
 namespace {

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 #include "generator/fusion/operations.h"
 
 namespace warpsmith::fusion {

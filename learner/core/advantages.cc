@@ -9,9 +9,9 @@
 #include <optional>
 
 #include "common/base/random.h"
-#include "common/model/agent_steps.h"
-#include "common/model/episode_reward.h"
-#include "common/model/outcome.h"
+#include "common/model/episodes/agent_steps.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/rewards/episode_reward.h"
 #include "learner/core/entropic.h"
 
 namespace warpsmith {

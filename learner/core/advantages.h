@@ -34,7 +34,7 @@
 //                      its group's lowest reward, because it would otherwise often be the best.
 //
 // With `algorithm.episode_reward`, every estimator takes the episode's reward as g in each turn.
-// common/model/episode_reward.h says how cheats and repeated kernels count.
+// common/model/rewards/episode_reward.h says how cheats and repeated kernels count.
 //
 // A masked turn is never trained, but the turns before it are. In their returns, the masked turn
 // and those that it cut off count with the mean reward of the group's other episodes at that turn.
@@ -50,7 +50,7 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
 #include "learner/core/custom_rewards.h"
 #include "schema/run.h"
 

@@ -5,8 +5,8 @@
 #include <cmath>
 #include <limits>
 
-#include "common/model/reward.h"
-#include "common/model/run_check.h"
+#include "common/model/rewards/reward.h"
+#include "common/model/runs/run_check.h"
 
 namespace warpsmith {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "common/model/episode_reward.h"
+#include "common/model/rewards/episode_reward.h"
 
 namespace warpsmith {
 namespace {

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "common/base/check.h"
-#include "common/model/discards.h"
-#include "common/model/staleness.h"
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
+#include "common/model/runs/discards.h"
+#include "common/model/runs/staleness.h"
 #include "learner/core/advantages.h"
 #include "learner/core/batch_report.h"
 

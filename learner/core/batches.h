@@ -28,7 +28,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/run.h"
+#include "common/model/runs/run.h"
 #include "learner/core/custom_rewards.h"
 #include "learner/core/group_order.h"
 #include "learner/core/group_signals.h"

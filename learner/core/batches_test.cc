@@ -5,8 +5,8 @@
 #include <set>
 
 #include "common/base/random.h"
-#include "common/model/episode_reward.h"
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
+#include "common/model/rewards/episode_reward.h"
 #include "tests/support/steps.h"
 
 namespace warpsmith {

@@ -5,7 +5,7 @@
 #include <span>
 #include <vector>
 
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
 
 namespace warpsmith {
 

@@ -1,6 +1,6 @@
 #include "learner/core/group_signals.h"
 
-#include "common/model/episode_reward.h"
+#include "common/model/rewards/episode_reward.h"
 #include "learner/core/advantages.h"
 #include "learner/core/shared_rewards.h"
 

@@ -7,7 +7,7 @@
 #include <span>
 #include <vector>
 
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
 #include "schema/learner.h"
 #include "schema/run.h"
 

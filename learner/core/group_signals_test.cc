@@ -5,7 +5,7 @@
 #include <array>
 
 #include "common/base/random.h"
-#include "common/model/episode_reward.h"
+#include "common/model/rewards/episode_reward.h"
 #include "learner/core/advantages.h"
 #include "learner/core/batch_report.h"
 #include "learner/core/shared_rewards.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <optional>
 
-#include "common/model/agent_steps.h"
-#include "common/model/outcome.h"
+#include "common/model/episodes/agent_steps.h"
+#include "common/model/outcomes/outcome.h"
 
 namespace warpsmith {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <gmock/gmock.h>
 
-#include "common/model/agent_steps.h"
+#include "common/model/episodes/agent_steps.h"
 
 namespace warpsmith {
 namespace {

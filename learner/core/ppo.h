@@ -13,7 +13,7 @@
 // sampling, never one computed again.
 #pragma once
 
-#include "common/model/run.h"
+#include "common/model/runs/run.h"
 
 namespace warpsmith {
 

@@ -3,7 +3,7 @@
 #include <map>
 #include <utility>
 
-#include "common/model/episode_reward.h"
+#include "common/model/rewards/episode_reward.h"
 
 namespace warpsmith {
 namespace {

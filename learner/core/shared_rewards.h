@@ -1,13 +1,13 @@
 // Removes timing noise between equal kernels. Within a group, the correct turns that submit the
-// same kernel (common/model/same_kernel.h) get the mean of their rewards, so none has an advantage
-// over another. Turns with a cheat share only among themselves, which keeps their cap. The reward
-// of a failure depends on no timing, and stays as it is. Pure.
+// same kernel (common/model/candidates/same_kernel.h) get the mean of their rewards, so none has an
+// advantage over another. Turns with a cheat share only among themselves, which keeps their cap.
+// The reward of a failure depends on no timing, and stays as it is. Pure.
 #pragma once
 
 #include <span>
 #include <vector>
 
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
 
 namespace warpsmith {
 

@@ -2,8 +2,8 @@
 
 #include <gmock/gmock.h>
 
-#include "common/model/agent_steps.h"
-#include "common/model/episode_reward.h"
+#include "common/model/episodes/agent_steps.h"
+#include "common/model/rewards/episode_reward.h"
 #include "tests/support/steps.h"
 
 namespace warpsmith {

@@ -4,10 +4,10 @@
 #include <iterator>
 #include <utility>
 
-#include "common/model/agent_steps.h"
-#include "common/model/episode_reward.h"
-#include "common/model/run.h"
-#include "common/model/token_context.h"
+#include "common/model/episodes/agent_steps.h"
+#include "common/model/episodes/token_context.h"
+#include "common/model/rewards/episode_reward.h"
+#include "common/model/runs/run.h"
 #include "learner/core/advantages.h"
 #include "learner/core/imitation.h"
 

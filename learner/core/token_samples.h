@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
 #include "learner/core/custom_rewards.h"
 #include "learner/core/gae.h"
 #include "schema/run.h"

@@ -3,8 +3,8 @@
 #include <gmock/gmock.h>
 
 #include "common/base/random.h"
-#include "common/model/agent_steps.h"
-#include "common/model/token_context.h"
+#include "common/model/episodes/agent_steps.h"
+#include "common/model/episodes/token_context.h"
 
 namespace warpsmith {
 namespace {

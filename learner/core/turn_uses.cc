@@ -1,8 +1,8 @@
 #include "learner/core/turn_uses.h"
 
-#include "common/model/agent_steps.h"
-#include "common/model/episode_reward.h"
-#include "common/model/trained_episodes.h"
+#include "common/model/episodes/agent_steps.h"
+#include "common/model/rewards/episode_reward.h"
+#include "common/model/runs/trained_episodes.h"
 
 namespace warpsmith {
 

@@ -4,7 +4,7 @@
 #include <span>
 #include <vector>
 
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
 #include "learner/core/token_samples.h"
 #include "schema/learner.h"
 #include "schema/run.h"

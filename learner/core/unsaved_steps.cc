@@ -4,7 +4,7 @@
 #include <iterator>
 #include <utility>
 
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
 
 namespace warpsmith {
 

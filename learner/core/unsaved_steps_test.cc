@@ -2,7 +2,7 @@
 
 #include <gmock/gmock.h>
 
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
 
 namespace warpsmith {
 namespace {

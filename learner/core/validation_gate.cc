@@ -1,6 +1,6 @@
 #include "learner/core/validation_gate.h"
 
-#include "common/model/validation.h"
+#include "common/model/runs/validation.h"
 
 namespace warpsmith {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/model/run.h"
+#include "common/model/runs/run.h"
 #include "learner/core/held_out.h"
 
 namespace warpsmith {

@@ -9,9 +9,9 @@
 #include <optional>
 #include <set>
 
-#include "common/model/policy_kind.h"
-#include "common/model/run_check.h"
-#include "common/model/validation.h"
+#include "common/model/runs/policy_kind.h"
+#include "common/model/runs/run_check.h"
+#include "common/model/runs/validation.h"
 #include "common/runtime/log.h"
 #include "learner/core/batch_report.h"
 #include "learner/core/held_out.h"

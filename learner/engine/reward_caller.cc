@@ -8,8 +8,8 @@
 #include <optional>
 #include <utility>
 
-#include "common/model/policy_kind.h"
-#include "common/model/run.h"
+#include "common/model/runs/policy_kind.h"
+#include "common/model/runs/run.h"
 #include "common/packs/packing.h"
 #include "common/runtime/files.h"
 #include "common/runtime/python_command.h"

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
 #include "learner/core/custom_rewards.h"
 #include "schema/run.h"
 

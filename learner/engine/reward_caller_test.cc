@@ -7,7 +7,7 @@
 #include <cmath>
 
 #include "common/base/random.h"
-#include "common/model/policy_kind.h"
+#include "common/model/runs/policy_kind.h"
 #include "common/packs/packing.h"
 #include "common/runtime/files.h"
 #include "common/serving/model_list.h"

@@ -4,11 +4,11 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/agent_steps.h"
-#include "common/model/episode_reward.h"
-#include "common/model/outcome.h"
-#include "common/model/reward.h"
-#include "common/model/token_context.h"
+#include "common/model/episodes/agent_steps.h"
+#include "common/model/episodes/token_context.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/rewards/episode_reward.h"
+#include "common/model/rewards/reward.h"
 
 namespace warpsmith {
 namespace {

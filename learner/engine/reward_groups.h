@@ -2,7 +2,7 @@
 // engine/warpsmith_engine/rewards.
 #pragma once
 
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
 #include "common/wire/json.h"
 #include "schema/task.h"
 

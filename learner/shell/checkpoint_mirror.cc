@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/run_history.h"
-#include "common/model/trajectory.h"
-#include "common/model/transferred_files.h"
+#include "common/model/episodes/trajectory.h"
+#include "common/model/messages/transferred_files.h"
+#include "common/model/runs/run_history.h"
 #include "common/objects/backup_pins.h"
 #include "common/objects/prefix_owner.h"
 #include "common/runtime/files.h"

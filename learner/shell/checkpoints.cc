@@ -7,8 +7,8 @@
 #include <sstream>
 #include <stdexcept>
 
-#include "common/model/run_history.h"
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
+#include "common/model/runs/run_history.h"
 #include "common/runtime/file_digests.h"
 #include "common/runtime/files.h"
 #include "common/runtime/sha256.h"

@@ -3,7 +3,7 @@
 #include <chrono>
 #include <utility>
 
-#include "common/model/protocol.h"
+#include "common/model/messages/protocol.h"
 #include "common/objects/cluster_names.h"
 #include "common/runtime/files.h"
 #include "common/wire/codec.h"

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "common/model/protocol.h"
-#include "common/model/run.h"
+#include "common/model/messages/protocol.h"
+#include "common/model/runs/run.h"
 #include "common/runtime/log.h"
 #include "common/wire/codec.h"
 #include "learner/core/shared_rewards.h"

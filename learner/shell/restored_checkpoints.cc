@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <vector>
 
-#include "common/model/run_history.h"
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
+#include "common/model/runs/run_history.h"
 #include "common/runtime/files.h"
 #include "common/runtime/log.h"
 #include "common/wire/codec.h"

@@ -1,4 +1,4 @@
-// Applies the rule of common/model/run_history.h to the checkpoints on a learner's disk and in
+// Applies the rule of common/model/runs/run_history.h to the checkpoints on a learner's disk and in
 // object storage. Nothing here deletes a checkpoint, because a later backup may need it.
 #pragma once
 

@@ -1,8 +1,8 @@
 #include "learner/shell/run_intake.h"
 
 #include "common/base/check.h"
-#include "common/model/earlier_release.h"
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
+#include "common/model/messages/earlier_release.h"
 #include "common/runtime/log.h"
 #include "common/wire/codec.h"
 

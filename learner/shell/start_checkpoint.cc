@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "common/model/policy_kind.h"
-#include "common/model/run.h"
-#include "common/model/validation.h"
+#include "common/model/runs/policy_kind.h"
+#include "common/model/runs/run.h"
+#include "common/model/runs/validation.h"
 
 namespace warpsmith {
 namespace {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "common/base/clock.h"
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
 #include "common/net/transport.h"
 #include "common/queue/memory_queue.h"
 #include "common/runtime/files.h"

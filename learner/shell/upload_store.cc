@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "common/base/unique_fd.h"
-#include "common/model/claim.h"
-#include "common/model/transferred_files.h"
+#include "common/model/messages/transferred_files.h"
+#include "common/model/runs/claim.h"
 #include "common/runtime/files.h"
 #include "common/runtime/log.h"
 #include "common/runtime/sha256.h"

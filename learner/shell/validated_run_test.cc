@@ -1,7 +1,7 @@
 // The learner with a run that has validation.
 #include <gmock/gmock.h>
 
-#include "common/model/policy_kind.h"
+#include "common/model/runs/policy_kind.h"
 #include "learner/shell/testing_story.h"
 
 namespace warpsmith {

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "common/base/clock.h"
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
 #include "common/runtime/file_digests.h"
 #include "common/runtime/joined_files.h"
 

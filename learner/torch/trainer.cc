@@ -10,8 +10,8 @@
 
 #include "common/base/parse.h"
 #include "common/base/random.h"
-#include "common/model/outcome.h"
-#include "common/model/run_check.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/runs/run_check.h"
 #include "learner/core/advantages.h"
 #include "learner/core/batch_report.h"
 #include "learner/core/ppo.h"

@@ -10,8 +10,8 @@
 #include <string>
 
 #include "common/base/result.h"
-#include "common/model/run.h"
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
+#include "common/model/runs/run.h"
 #include "policy/core/family.h"
 #include "policy/torch/safetensors.h"
 #include "schema/learner.h"

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/model/agent_steps.h"
-#include "common/model/policy_kind.h"
+#include "common/model/episodes/agent_steps.h"
+#include "common/model/runs/policy_kind.h"
 #include "common/serving/core/attempts.h"
 #include "policy/agent/agent_command.h"
 #include "policy/agent/workspace_template.h"

@@ -1,5 +1,5 @@
 // A coding agent as the policy. Each episode gets a workspace and a sandboxed agent, whose model
-// calls and evaluations become the episode's steps (common/model/agent_steps.h).
+// calls and evaluations become the episode's steps (common/model/episodes/agent_steps.h).
 //
 // An episode that resumes on another worker starts its agent anew, with the attempts and the best
 // kernel so far. The earlier model calls stay in the trajectory as a sequence of their own.

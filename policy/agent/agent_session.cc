@@ -8,7 +8,7 @@
 #include <mutex>
 #include <utility>
 
-#include "common/model/agent_steps.h"
+#include "common/model/episodes/agent_steps.h"
 #include "common/runtime/log.h"
 #include "common/runtime/suspension.h"
 #include "common/wire/json.h"

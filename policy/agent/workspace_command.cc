@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "common/base/parse.h"
-#include "common/model/agent_steps.h"
-#include "common/model/source_locations.h"
+#include "common/model/candidates/source_locations.h"
+#include "common/model/episodes/agent_steps.h"
 #include "common/runtime/files.h"
 #include "common/serving/core/reply_json.h"
 #include "common/suite/candidate_files.h"

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/model/agent_steps.h"
-#include "common/model/task.h"
+#include "common/model/episodes/agent_steps.h"
+#include "common/model/tasks/task.h"
 #include "common/suite/launcher_signature.h"
 #include "common/wire/json.h"
 

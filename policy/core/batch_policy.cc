@@ -4,7 +4,7 @@
 
 #include "common/base/check.h"
 #include "common/base/random.h"
-#include "common/model/policy_kind.h"
+#include "common/model/runs/policy_kind.h"
 
 namespace warpsmith {
 namespace {

@@ -20,7 +20,7 @@ struct Observation {
 
 class BatchPolicy : public Policy {
  public:
-  // `spec` was checked (common/model/policy_kind.h).
+  // `spec` was checked (common/model/runs/policy_kind.h).
   BatchPolicy(const PolicySpec& spec, Answer answer);
 
   void Open(uint64_t episode, const Task& task, const DeviceFacts& device) override;

@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <vector>
 
-#include "common/model/outcome.h"
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
+#include "common/model/outcomes/outcome.h"
 
 namespace warpsmith {
 

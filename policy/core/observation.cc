@@ -10,8 +10,8 @@
 
 #include "common/base/check.h"
 #include "common/base/parse.h"
-#include "common/model/device_kind.h"
-#include "common/model/outcome.h"
+#include "common/model/devices/device_kind.h"
+#include "common/model/outcomes/outcome.h"
 #include "policy/core/reference.h"
 
 namespace warpsmith {

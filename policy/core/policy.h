@@ -11,8 +11,8 @@
 #include <string>
 
 #include "common/base/result.h"
-#include "common/model/task.h"
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
+#include "common/model/tasks/task.h"
 #include "schema/child.h"
 
 namespace warpsmith {

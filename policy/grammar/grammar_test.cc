@@ -6,7 +6,7 @@
 #include <sstream>
 
 #include "common/base/random.h"
-#include "common/model/policy_kind.h"
+#include "common/model/runs/policy_kind.h"
 #include "common/suite/plan_file.h"
 #include "common/suite/resolve.h"
 #include "policy/core/observation.h"

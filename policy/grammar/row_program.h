@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 #include "policy/core/reference.h"
 
 namespace warpsmith {

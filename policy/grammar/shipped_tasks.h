@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 
 namespace warpsmith {
 

@@ -1,7 +1,7 @@
 #include "policy/grammar/writable.h"
 
 #include "common/base/check.h"
-#include "common/model/policy_kind.h"
+#include "common/model/runs/policy_kind.h"
 #include "policy/grammar/families.h"
 
 namespace warpsmith {

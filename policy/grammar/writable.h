@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 
 namespace warpsmith {
 
@@ -16,7 +16,7 @@ struct Unwritable {
   std::string why;  // one line, with every family's reason
 };
 
-// Of a kind that there is (common/model/policy_kind.h).
+// Of a kind that there is (common/model/runs/policy_kind.h).
 std::vector<Unwritable> FindUnwritable(std::string_view policy, std::span<const Task* const> tasks);
 
 }  // namespace warpsmith

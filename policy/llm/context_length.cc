@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/policy_kind.h"
+#include "common/model/runs/policy_kind.h"
 #include "common/serving/core/model_cards.h"
 
 namespace warpsmith {

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "common/base/result.h"
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 #include "common/runtime/bounded_queue.h"
 #include "schema/device.h"
 

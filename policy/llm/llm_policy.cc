@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/model/policy_kind.h"
-#include "common/model/reply.h"
-#include "common/model/triton_source.h"
+#include "common/model/candidates/reply.h"
+#include "common/model/candidates/triton_source.h"
+#include "common/model/runs/policy_kind.h"
 #include "common/runtime/log.h"
 #include "common/serving/core/special_tokens.h"
 #include "common/serving/core/tool_messages.h"

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "common/model/token_context.h"
+#include "common/model/episodes/token_context.h"
 #include "common/serving/core/attempts.h"
 #include "common/serving/core/text_calls.h"
 #include "policy/core/policy.h"
@@ -28,7 +28,7 @@ namespace warpsmith {
 
 class LlmPolicy : public Policy {
  public:
-  // `spec` was checked (common/model/policy_kind.h).
+  // `spec` was checked (common/model/runs/policy_kind.h).
   LlmPolicy(const PolicySpec& spec, Answer answer, ModelRoom& room,
             GeneratedStarters::OpenGenerator open_generator);
   ~LlmPolicy() override;

@@ -3,7 +3,7 @@
 #include <condition_variable>
 #include <mutex>
 
-#include "common/model/policy_kind.h"
+#include "common/model/runs/policy_kind.h"
 #include "common/runtime/log.h"
 #include "common/serving/http_call.h"
 

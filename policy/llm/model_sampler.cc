@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "common/base/random.h"
-#include "common/model/policy_kind.h"
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
+#include "common/model/runs/policy_kind.h"
 #include "common/serving/core/token_versions.h"
 #include "common/serving/core/weights_name.h"
 #include "common/serving/http_call.h"

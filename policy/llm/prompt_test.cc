@@ -3,7 +3,7 @@
 
 #include <cstdlib>
 
-#include "common/model/reply.h"
+#include "common/model/candidates/reply.h"
 #include "common/runtime/files.h"
 #include "common/suite/plan_file.h"
 #include "policy/grammar/shipped_tasks.h"

@@ -3,7 +3,7 @@
 
 #include <map>
 
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
 #include "common/net/frame_socket.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <atomic>
 
-#include "common/model/policy_kind.h"
+#include "common/model/runs/policy_kind.h"
 #include "common/runtime/log.h"
 #include "common/wire/known.h"
 

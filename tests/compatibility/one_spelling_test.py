@@ -95,13 +95,13 @@ def main():
         assert "std::optional<double> coffee" in records and 'visit("coffee"' in records
         assert "to.initCoffee(n)" in (scratch.schema / "outcome.codec.cc").read_text()
         assert '"tired"' in (scratch.schema / "worker.h").read_text()
-        assert not scratch.compile(ROOT / "common/model/reward.cc"), "a field changes no reward"
+        assert not scratch.compile(ROOT / "common/model/rewards/reward.cc"), "a field changes no reward"
 
         outcome = {an_alternative(scratch.schema, "outcome.capnp", "Outcome", "Bored")}
         rows.append(("a kind of outcome", "about 10", f"{len(outcome)}, and its handlers"))
         scratch.generate()
         assert not scratch.compile(scratch.schema / "outcome.codec.cc")
-        said = scratch.compile(ROOT / "common/model/reward.cc")
+        said = scratch.compile(ROOT / "common/model/rewards/reward.cc")
         assert "Bored" in said, "a new outcome became a reward before anybody said which"
 
     print(f"{'adding':<34}{'files touched before':<22}now")

@@ -8,8 +8,8 @@
 #include <set>
 
 #include "common/client/json.h"
-#include "common/model/earlier_release.h"
-#include "common/model/plausible.h"
+#include "common/model/messages/earlier_release.h"
+#include "common/model/outcomes/plausible.h"
 #include "common/runtime/files.h"
 #include "common/runtime/sha256.h"
 #include "common/runtime/subprocess.h"

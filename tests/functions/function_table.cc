@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "common/base/random.h"
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "devices/cuda/nvrtc_compiler.h"
 #include "devices/host/test_lane.h"
 

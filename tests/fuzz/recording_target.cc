@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "common/base/check.h"
-#include "common/model/plan.h"
+#include "common/model/tasks/plan.h"
 #include "common/suite/aten_operators.h"
 #include "evaluator/recorder/core/buffer_references.h"
 #include "evaluator/recorder/core/record_request.h"

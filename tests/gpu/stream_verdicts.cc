@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "common/base/check.h"
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "common/wire/json.h"
 #include "evaluator/recorder/core/record_request.h"
 #include "evaluator/recorder/core/recording_format.h"

@@ -8,8 +8,8 @@
 #include <regex>
 
 #include "common/base/random.h"
-#include "common/model/dtype.h"
-#include "common/model/plan.h"
+#include "common/model/tasks/plan.h"
+#include "common/model/tensors/dtype.h"
 #include "common/runtime/files.h"
 #include "common/suite/task_shapes.h"
 #include "evaluator/oracle/reference.h"

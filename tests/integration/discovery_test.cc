@@ -10,7 +10,7 @@
 #include <cmath>
 
 #include "common/base/random.h"
-#include "common/model/reward.h"
+#include "common/model/rewards/reward.h"
 #include "common/serving/core/attempts.h"
 #include "coordinator/core/puct.h"
 #include "learner/core/advantages.h"

@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 
 #include "common/base/random.h"
-#include "common/model/reward.h"
+#include "common/model/rewards/reward.h"
 #include "common/runtime/files.h"
 #include "common/suite/suite_file.h"
 #include "evaluator/simulated/cost_model.h"

@@ -3,7 +3,7 @@
 // PUCT.
 #include <algorithm>
 
-#include "common/model/policy_kind.h"
+#include "common/model/runs/policy_kind.h"
 #include "tests/simulation/invariants.h"
 
 namespace warpsmith::sim {

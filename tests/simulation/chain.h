@@ -9,7 +9,7 @@
 #include <string>
 
 #include "common/base/random.h"
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
 
 namespace warpsmith::sim {
 

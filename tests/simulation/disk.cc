@@ -1,6 +1,6 @@
 #include "tests/simulation/disk.h"
 
-#include "common/model/claim.h"
+#include "common/model/runs/claim.h"
 
 namespace warpsmith::sim {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "common/model/outcome.h"
-#include "common/model/policy_kind.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/runs/policy_kind.h"
 
 namespace warpsmith::sim {
 

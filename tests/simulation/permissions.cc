@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "common/model/claim.h"
+#include "common/model/runs/claim.h"
 
 namespace warpsmith::sim {
 namespace {

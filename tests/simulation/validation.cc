@@ -1,11 +1,11 @@
 // The guarantees of validation: a round is sampled from one version of the weights, its scores are
 // those of its stored steps, and the learner keeps the checkpoint that the coordinator names.
-#include "common/model/validation.h"
+#include "common/model/runs/validation.h"
 
 #include <algorithm>
 #include <cmath>
 
-#include "common/model/validation_estimates.h"
+#include "common/model/scores/validation_estimates.h"
 #include "tests/simulation/world.h"
 
 namespace warpsmith::sim {

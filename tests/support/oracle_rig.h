@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "common/base/random.h"
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "common/wire/codec.h"
 #include "evaluator/judgement/nearby_case.h"
 #include "evaluator/oracle/oracle_server.h"

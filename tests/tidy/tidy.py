@@ -61,7 +61,7 @@ ARROWS = {
     "evaluator/source": PURE + ["common/suite"],
     "evaluator/recorder/core": PURE + ["common/suite", "common/wire"],
     "evaluator/recorder/runtime": PURE + ["common/suite/signature_text.h", "common/wire", "evaluator/recorder"],
-    "evaluator/recorder/standin": ["common/model/float8.h"],
+    "evaluator/recorder/standin": ["common/model/tensors/float8.h"],
     "evaluator/recorder/toolchain": PURE + ["devices/host/object_file.h", "evaluator/recorder/standin"],
     "evaluator/recorder/torch": ["evaluator/recorder/standin"],
     "evaluator/sandbox": PURE + ["common/runtime"],
@@ -241,7 +241,7 @@ def self_test():
     header = "#pragma once\n"
     trees = [
         # files, a word of the expected problem ("" for none)
-        ({"worker/core/a.h": header + '#include "common/model/task.h"\n'}, ""),
+        ({"worker/core/a.h": header + '#include "common/model/tasks/task.h"\n'}, ""),
         ({"worker/core/a.h": header + '#include "common/runtime/log.h"\n'}, "may include"),
         ({"worker/shell/a.cc": '#include "coordinator/core/b.h"\n'}, "may include"),
         ({"coordinator/shell/a_test.cc": '#include "worker/core/b.h"\n'}, "may include"),

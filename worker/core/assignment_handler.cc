@@ -5,8 +5,8 @@
 #include <string>
 #include <utility>
 
-#include "common/model/known.h"
-#include "common/model/reply_time.h"
+#include "common/model/episodes/reply_time.h"
+#include "common/model/messages/known.h"
 
 namespace warpsmith {
 namespace {

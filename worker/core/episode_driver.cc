@@ -5,10 +5,10 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/agent_steps.h"
-#include "common/model/known.h"
-#include "common/model/policy_kind.h"
-#include "common/model/validation.h"
+#include "common/model/episodes/agent_steps.h"
+#include "common/model/messages/known.h"
+#include "common/model/runs/policy_kind.h"
+#include "common/model/runs/validation.h"
 
 namespace warpsmith {
 namespace {

@@ -2,10 +2,10 @@
 
 #include <utility>
 
-#include "common/model/outcome.h"
-#include "common/model/policy_kind.h"
-#include "common/model/unsupported.h"
-#include "common/model/worker_parts.h"
+#include "common/model/devices/worker_parts.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/outcomes/unsupported.h"
+#include "common/model/runs/policy_kind.h"
 
 namespace warpsmith {
 namespace {

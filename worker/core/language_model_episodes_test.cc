@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "common/model/validation.h"
+#include "common/model/runs/validation.h"
 #include "worker/core/testing_story.h"
 
 namespace warpsmith {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
 
 namespace warpsmith {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "common/base/random.h"
 #include "common/episode/episode.h"
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
 #include "worker/core/worker_core.h"
 
 namespace warpsmith {

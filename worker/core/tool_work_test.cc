@@ -1,7 +1,7 @@
 // Stories of policies that call tools.
 #include <gmock/gmock.h>
 
-#include "common/model/episode_reward.h"
+#include "common/model/rewards/episode_reward.h"
 #include "worker/core/testing_story.h"
 
 namespace warpsmith {

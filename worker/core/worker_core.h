@@ -52,8 +52,8 @@
 
 #include "common/base/clock.h"
 #include "common/base/core.h"
-#include "common/model/task.h"
-#include "common/model/weights_pull.h"
+#include "common/model/messages/weights_pull.h"
+#include "common/model/tasks/task.h"
 #include "schema/child.h"
 #include "schema/worker.h"
 
@@ -73,8 +73,9 @@ struct WorkerCoreOptions {
   // What the supervisor may allow to one evaluation or one question of the policy: a start of its
   // child, and the longest silence after it.
   Duration longest_answer = std::chrono::minutes(6);
-  Duration listed_reply_timeout{};  // the longest of the model list (common/model/reply_time.h)
-  size_t spool_limit = 4096;  // steps and results not acknowledged; above it no new turn begins
+  Duration
+      listed_reply_timeout{};  // the longest of the model list (common/model/episodes/reply_time.h)
+  size_t spool_limit = 4096;   // steps and results not acknowledged; above it no new turn begins
   Duration weights_retry = std::chrono::seconds(2);  // after a pull or a load that failed
   int policy_failures = 3;      // in a row under one job; the last of them alone with it
   int sick_jobs = 5;            // jobs lost to a device in a row: give up

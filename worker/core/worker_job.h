@@ -11,10 +11,10 @@
 
 #include "common/base/clock.h"
 #include "common/episode/episode.h"
-#include "common/model/baselines.h"
-#include "common/model/reward_formula.h"
-#include "common/model/task.h"
-#include "common/model/validation.h"
+#include "common/model/outcomes/baselines.h"
+#include "common/model/rewards/reward_formula.h"
+#include "common/model/runs/validation.h"
+#include "common/model/tasks/task.h"
 #include "schema/worker.h"
 #include "worker/core/steps_log.h"
 

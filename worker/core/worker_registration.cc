@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/model/device_time.h"
-#include "common/model/protocol.h"
+#include "common/model/devices/device_time.h"
+#include "common/model/messages/protocol.h"
 
 namespace warpsmith {
 

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/known.h"
+#include "common/model/messages/known.h"
 
 namespace warpsmith {
 namespace {

@@ -1,6 +1,6 @@
 #include "worker/shell/metrics.h"
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 
 namespace warpsmith {
 

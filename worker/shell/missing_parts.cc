@@ -8,8 +8,8 @@
 #include <initializer_list>
 #include <string>
 
-#include "common/model/device_kind.h"
-#include "common/model/worker_parts.h"
+#include "common/model/devices/device_kind.h"
+#include "common/model/devices/worker_parts.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/runtime/log.h"

@@ -1,4 +1,4 @@
-// Finds the optional parts that this installation lacks (common/model/worker_parts.h).
+// Finds the optional parts that this installation lacks (common/model/devices/worker_parts.h).
 #pragma once
 
 #include <vector>

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "common/model/reply_time.h"
+#include "common/model/episodes/reply_time.h"
 #include "common/runtime/log.h"
 #include "common/runtime/suspension.h"
 #include "common/wire/known.h"

@@ -62,7 +62,8 @@ class PolicyChild {
   int deaths_ = 0;                     // without an answer between
   std::map<uint64_t, uint64_t> open_;  // questions without an answer: whose; 0: weights
   TimePoint moved_{};                  // when the first of them was asked, or the last answer came
-  Duration extra_time_{};  // the most that an episode has needed (common/model/reply_time.h)
+  Duration
+      extra_time_{};  // the most that an episode has needed (common/model/episodes/reply_time.h)
   Subprocess child_;
 
   // Replaced while neither thread uses it: by the writer, once the reader has ended.

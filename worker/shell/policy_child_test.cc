@@ -5,7 +5,7 @@
 
 #include <chrono>
 
-#include "common/model/reply_time.h"
+#include "common/model/episodes/reply_time.h"
 #include "common/runtime/bounded_queue.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"

@@ -10,8 +10,8 @@
 #include <optional>
 
 #include "common/base/parse.h"
-#include "common/model/device_kind.h"
-#include "common/model/policy_kind.h"
+#include "common/model/devices/device_kind.h"
+#include "common/model/runs/policy_kind.h"
 #include "common/net/zmq_transport.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
@@ -38,7 +38,7 @@ namespace {
 namespace fs = std::filesystem;
 
 // A served model may think for longer than a grammar ever computes. Requests with long timeouts
-// extend this limit (common/model/reply_time.h).
+// extend this limit (common/model/episodes/reply_time.h).
 constexpr Duration kLongestThought = std::chrono::minutes(60);
 
 // Returns 0 for a list that cannot be read, which the policy's process reports.

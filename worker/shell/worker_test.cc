@@ -8,8 +8,8 @@
 #include <set>
 #include <thread>
 
-#include "common/model/outcome.h"
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
+#include "common/model/outcomes/outcome.h"
 #include "common/net/zmq_transport.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"

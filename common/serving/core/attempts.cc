@@ -4,12 +4,12 @@
 #include <set>
 #include <utility>
 
-#include "common/model/edits.h"
-#include "common/model/outcome.h"
-#include "common/model/reply.h"
-#include "common/model/same_kernel.h"
-#include "common/model/tool_calls.h"
-#include "common/model/trajectory.h"
+#include "common/model/candidates/edits.h"
+#include "common/model/candidates/reply.h"
+#include "common/model/candidates/same_kernel.h"
+#include "common/model/episodes/tool_calls.h"
+#include "common/model/episodes/trajectory.h"
+#include "common/model/outcomes/outcome.h"
 #include "common/serving/core/reply_json.h"
 
 namespace warpsmith {

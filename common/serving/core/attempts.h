@@ -57,9 +57,9 @@ class Attempts {
   const std::vector<ToolExchange>& calls() const { return calls_; }  // for the next candidate
   int64_t called() const { return called_; }                         // in all
 
-  // If `text` has edits (common/model/edits.h), this makes `reply` submit the edited kernel, or
-  // gives it a refusal. Unless they name one, the last kernel is tried first, then the best, then
-  // the shown ones.
+  // If `text` has edits (common/model/candidates/edits.h), this makes `reply` submit the edited
+  // kernel, or gives it a refusal. Unless they name one, the last kernel is tried first, then the
+  // best, then the shown ones.
   void SubmitEditedKernel(std::string_view text, const ShownKernels& shown,
                           Generation& reply) const;
   // Marks a copy of a shown kernel. With `refuses`, a copy of a measured kernel gets a refusal,

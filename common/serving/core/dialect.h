@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "common/model/tool.h"
+#include "common/model/episodes/tool.h"
 #include "common/serving/core/attempts.h"
 #include "schema/trajectory.h"
 

@@ -5,7 +5,7 @@
 #include <set>
 #include <utility>
 
-#include "common/model/reply.h"
+#include "common/model/candidates/reply.h"
 #include "common/serving/core/reply_json.h"
 
 namespace warpsmith {

@@ -2,8 +2,8 @@
 //
 // vLLM, SGLang, llama.cpp and many hosted APIs tokenize a prompt after they have applied the chat
 // template, so a kernel or a log could end its message and open another. Their chat routes have no
-// escape for that. A request therefore gets kTokenBreak (common/model/reply.h) inside each such
-// spelling, and the reader of replies removes it again. Pure.
+// escape for that. A request therefore gets kTokenBreak (common/model/candidates/reply.h) inside
+// each such spelling, and the reader of replies removes it again. Pure.
 #pragma once
 
 #include <functional>

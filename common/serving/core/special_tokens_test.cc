@@ -2,7 +2,7 @@
 
 #include <gmock/gmock.h>
 
-#include "common/model/reply.h"
+#include "common/model/candidates/reply.h"
 #include "common/wire/json.h"
 
 namespace warpsmith {

@@ -4,7 +4,7 @@
 #include <array>
 #include <utility>
 
-#include "common/model/reply.h"
+#include "common/model/candidates/reply.h"
 #include "common/serving/core/reply_json.h"
 
 namespace warpsmith {

@@ -8,7 +8,7 @@
 
 #include <string>
 
-#include "common/model/tool.h"
+#include "common/model/episodes/tool.h"
 #include "common/serving/core/attempts.h"
 #include "common/wire/json.h"
 

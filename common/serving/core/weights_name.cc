@@ -6,7 +6,7 @@
 #include <array>
 
 #include "common/base/parse.h"
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
 
 namespace warpsmith {
 namespace {

@@ -3,7 +3,7 @@
 #include <cuda_bf16.h>
 #include <cuda_fp16.h>
 
-#include "common/model/float8.h"
+#include "common/model/tensors/float8.h"
 #include "devices/device/compare_value.h"
 #include "devices/device/content_value.h"
 

@@ -126,7 +126,7 @@ foreach(file IN LISTS headers)
     VERBATIM)
   list(APPEND copies ${share}/shim/${file})
 endforeach()
-foreach(path devices/device/prelude.cuh devices/device/standard_names.cuh common/model/float8.h)
+foreach(path devices/device/prelude.cuh devices/device/standard_names.cuh common/model/tensors/float8.h)
   string(REPLACE devices/device/prelude prelude file ${path})
   add_custom_command(
     OUTPUT ${share}/shim/${file}

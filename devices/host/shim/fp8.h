@@ -2,7 +2,7 @@
 // conversions are explicit, and constructors round to nearest even and saturate.
 #pragma once
 
-#include "common/model/float8.h"
+#include "common/model/tensors/float8.h"
 #include "half.h"
 #include "rounding.h"
 

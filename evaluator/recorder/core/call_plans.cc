@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/model/outcome.h"
-#include "common/model/plan.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/tasks/plan.h"
 #include "common/suite/aten_operators.h"
 #include "evaluator/recorder/core/model_outputs.h"
 #include "evaluator/recorder/core/temp_layout.h"

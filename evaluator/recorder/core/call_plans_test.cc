@@ -5,7 +5,7 @@
 
 #include <functional>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 
 namespace warpsmith {
 namespace {

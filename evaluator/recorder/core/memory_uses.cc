@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/model/plan.h"
+#include "common/model/tasks/plan.h"
 #include "common/suite/aten_operators.h"
 #include "evaluator/recorder/core/buffer_references.h"
 

@@ -6,7 +6,7 @@
 #include <set>
 #include <utility>
 
-#include "common/model/plan.h"
+#include "common/model/tasks/plan.h"
 #include "evaluator/recorder/core/buffer_references.h"
 
 namespace warpsmith {

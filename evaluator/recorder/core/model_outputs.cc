@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/plan.h"
+#include "common/model/tasks/plan.h"
 #include "evaluator/recorder/core/buffer_references.h"
 
 namespace warpsmith {

@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "common/base/result.h"
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 #include "schema/recording.h"
 
 namespace warpsmith {

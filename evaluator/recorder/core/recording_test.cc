@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "common/model/outcome.h"
-#include "common/model/plan.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/tasks/plan.h"
 #include "evaluator/recorder/core/address_map.h"
 #include "evaluator/recorder/core/record_request.h"
 #include "evaluator/recorder/core/recording_format.h"

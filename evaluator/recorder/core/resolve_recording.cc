@@ -12,8 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/plan.h"
-#include "common/model/precision.h"
+#include "common/model/tasks/plan.h"
+#include "common/model/tensors/precision.h"
 #include "common/suite/aten_operators.h"
 #include "common/suite/launch_shape.h"
 #include "evaluator/recorder/core/address_map.h"

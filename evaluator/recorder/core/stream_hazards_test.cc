@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "evaluator/recorder/core/record_request.h"
 #include "evaluator/recorder/core/resolve_recording.h"
 #include "tests/support/like_an_h200.h"

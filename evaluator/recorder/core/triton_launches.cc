@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/plan.h"
+#include "common/model/tasks/plan.h"
 #include "evaluator/recorder/core/address_map.h"
 #include "evaluator/recorder/core/record_request.h"
 #include "evaluator/recorder/core/recorded_steps.h"

@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "evaluator/recorder/core/record_request.h"
 #include "evaluator/recorder/core/resolve_recording.h"
 #include "tests/support/like_an_h200.h"

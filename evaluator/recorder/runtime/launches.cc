@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/plan.h"
+#include "common/model/tasks/plan.h"
 #include "evaluator/recorder/runtime/device_memory.h"
 #include "evaluator/recorder/runtime/occupancy.h"
 #include "evaluator/recorder/runtime/recorded_case.h"

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/plan.h"
+#include "common/model/tasks/plan.h"
 #include "evaluator/recorder/runtime/json_lines.h"
 #include "evaluator/recorder/runtime/recorded_case.h"
 #include "evaluator/recorder/standin/cuda_runtime_api.h"

@@ -51,7 +51,7 @@ foreach(name math_functions.h warpsmith_cccl_types.h warpsmith_cub_types.h warps
     warpsmith_nvcc_torch.h)
   install_header(${CMAKE_CURRENT_SOURCE_DIR}/${name} nvcc/${name})
 endforeach()
-install_header(${PROJECT_SOURCE_DIR}/common/model/float8.h include/common/model/float8.h)
+install_header(${PROJECT_SOURCE_DIR}/common/model/tensors/float8.h include/common/model/tensors/float8.h)
 install_header(${PROJECT_SOURCE_DIR}/devices/host/shim/constants.h include/math_constants.h)
 precompile(warpsmith_launcher.h)
 

@@ -1,7 +1,7 @@
 // The stand-in for CUDA's cuda_fp8.h.
 #pragma once
 
-#include "common/model/float8.h"
+#include "common/model/tensors/float8.h"
 #include "cuda_bf16.h"
 #include "cuda_fp16.h"
 

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "common/base/result.h"
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 #include "schema/device.h"
 
 namespace warpsmith {

@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "common/base/parse.h"
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 #include "generator/fusion/operations.h"
 
 namespace warpsmith::fusion {

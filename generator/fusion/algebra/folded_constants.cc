@@ -3,7 +3,7 @@
 #include <limits>
 #include <map>
 
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 #include "generator/fusion/algebra/algebra.h"
 #include "generator/fusion/algebra/rewrite_passes.h"
 

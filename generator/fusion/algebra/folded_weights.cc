@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <map>
 
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 #include "generator/fusion/algebra/algebra.h"
 #include "generator/fusion/algebra/rewrite_passes.h"
 #include "generator/fusion/operations.h"

@@ -3,7 +3,7 @@
 #include <map>
 #include <set>
 
-#include "common/model/dtype.h"
+#include "common/model/tensors/dtype.h"
 #include "generator/fusion/algebra/product_sums.h"
 #include "generator/fusion/algebra/rewrite_passes.h"
 

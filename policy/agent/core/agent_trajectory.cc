@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/model/agent_steps.h"
+#include "common/model/episodes/agent_steps.h"
 
 namespace warpsmith {
 

@@ -1,5 +1,5 @@
-// Makes the steps of an agent's episode (common/model/agent_steps.h), and restores what they say
-// when the episode resumes elsewhere. Pure.
+// Makes the steps of an agent's episode (common/model/episodes/agent_steps.h), and restores what
+// they say when the episode resumes elsewhere. Pure.
 #pragma once
 
 #include <cstdint>
@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "common/model/token_context.h"
+#include "common/model/episodes/token_context.h"
 #include "policy/agent/core/attempt_log.h"
 
 namespace warpsmith {

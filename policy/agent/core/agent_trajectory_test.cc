@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "common/base/random.h"
-#include "common/model/agent_steps.h"
+#include "common/model/episodes/agent_steps.h"
 
 namespace warpsmith {
 namespace {

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "common/episode/tool_work.h"
-#include "common/model/tool_calls.h"
+#include "common/model/episodes/tool_calls.h"
 #include "common/serving/core/reply_json.h"
 
 namespace warpsmith {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <initializer_list>
 
-#include "common/model/reply_time.h"
+#include "common/model/episodes/reply_time.h"
 
 namespace warpsmith {
 namespace {

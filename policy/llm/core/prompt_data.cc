@@ -1,8 +1,8 @@
 #include "policy/llm/core/prompt_data.h"
 
-#include "common/model/advice.h"
-#include "common/model/device_kind.h"
-#include "common/model/outcome.h"
+#include "common/model/devices/device_kind.h"
+#include "common/model/outcomes/advice.h"
+#include "common/model/outcomes/outcome.h"
 #include "common/suite/launcher_signature.h"
 #include "common/suite/task_shapes.h"
 #include "common/wire/json.h"

@@ -13,7 +13,7 @@
 #include <utility>
 
 #include "common/base/result.h"
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 #include "policy/search/core/task_search.h"
 #include "schema/device.h"
 #include "schema/trajectory.h"

@@ -10,8 +10,8 @@
 #include <memory>
 #include <set>
 
-#include "common/model/plausible.h"
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
+#include "common/model/outcomes/plausible.h"
 
 namespace warpsmith::search {
 namespace {

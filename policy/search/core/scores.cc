@@ -5,7 +5,7 @@
 #include <cmath>
 #include <limits>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 
 namespace warpsmith::search {
 namespace {

@@ -4,7 +4,7 @@
 #include <string_view>
 #include <utility>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 
 namespace warpsmith::search {
 namespace {

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/policy_kind.h"
+#include "common/model/runs/policy_kind.h"
 
 namespace warpsmith {
 namespace {

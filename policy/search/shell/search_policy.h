@@ -22,7 +22,7 @@ class SearchPolicy : public Policy {
   // is silent for five minutes for hung.
   static constexpr Duration kLongestWait = std::chrono::minutes(2);
 
-  // `spec` was checked (common/model/policy_kind.h).
+  // `spec` was checked (common/model/runs/policy_kind.h).
   SearchPolicy(const PolicySpec& spec, Answer answer, OpenSpaces open_spaces,
                Duration longest_wait = kLongestWait);
   ~SearchPolicy() override;

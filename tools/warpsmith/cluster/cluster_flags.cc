@@ -1,6 +1,6 @@
 #include "tools/warpsmith/cluster/cluster_flags.h"
 
-#include "common/model/device_kind.h"
+#include "common/model/devices/device_kind.h"
 #include "tools/warpsmith/cluster/server_check.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/shared_flags.h"

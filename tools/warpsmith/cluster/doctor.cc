@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "common/client/client.h"
-#include "common/model/device_kind.h"
-#include "common/model/outcome.h"
+#include "common/model/devices/device_kind.h"
+#include "common/model/outcomes/outcome.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/runtime/subprocess.h"

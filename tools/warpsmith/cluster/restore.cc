@@ -10,7 +10,7 @@
 #include <string>
 #include <utility>
 
-#include "common/model/run_history.h"
+#include "common/model/runs/run_history.h"
 #include "common/objects/cluster_names.h"
 #include "common/objects/prefix_owner.h"
 #include "common/runtime/files.h"

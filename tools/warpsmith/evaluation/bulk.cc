@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "common/client/json.h"
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "common/runtime/sha256.h"
 #include "common/suite/task_names.h"
 #include "common/wire/json.h"

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "common/client/client.h"
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 #include "tools/warpsmith/evaluation/bulk_input.h"
 
 namespace warpsmith {

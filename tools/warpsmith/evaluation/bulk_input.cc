@@ -6,8 +6,8 @@
 #include <cstring>
 #include <utility>
 
-#include "common/model/edits.h"
-#include "common/model/unsupported.h"
+#include "common/model/candidates/edits.h"
+#include "common/model/outcomes/unsupported.h"
 #include "common/runtime/files.h"
 #include "common/serving/core/reply_json.h"
 #include "common/suite/python_file.h"

@@ -11,8 +11,8 @@
 #include <optional>
 #include <utility>
 
-#include "common/model/outcome.h"
-#include "common/model/plan.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/tasks/plan.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/runtime/signals.h"

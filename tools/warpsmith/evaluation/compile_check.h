@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "common/model/task.h"
+#include "common/model/tasks/task.h"
 #include "common/wire/json.h"
 #include "schema/outcome.h"
 #include "tools/warpsmith/commands.h"

@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "common/client/json.h"
-#include "common/model/baselines.h"
-#include "common/model/outcome.h"
-#include "common/model/unsupported.h"
+#include "common/model/outcomes/baselines.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/outcomes/unsupported.h"
 #include "common/runtime/files.h"
 #include "common/suite/candidate_files.h"
 #include "common/wire/json.h"

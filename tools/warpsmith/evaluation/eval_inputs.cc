@@ -11,7 +11,7 @@
 
 #include "common/lowering/own_suite.h"
 #include "common/lowering/problem_import.h"
-#include "common/model/tolerance.h"
+#include "common/model/tensors/tolerance.h"
 #include "common/serving/core/reply_json.h"
 #include "common/suite/imported_files.h"
 #include "common/suite/suite_file.h"

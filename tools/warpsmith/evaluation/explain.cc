@@ -5,12 +5,12 @@
 #include <algorithm>
 #include <cmath>
 
-#include "common/model/advice.h"
-#include "common/model/device_kind.h"
-#include "common/model/input_pattern.h"
-#include "common/model/outcome.h"
-#include "common/model/resized_cases.h"
-#include "common/model/task.h"
+#include "common/model/devices/device_kind.h"
+#include "common/model/outcomes/advice.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/outcomes/resized_cases.h"
+#include "common/model/tasks/input_pattern.h"
+#include "common/model/tasks/task.h"
 #include "evaluator/judgement/statistics.h"
 #include "tools/warpsmith/terminal/show.h"
 #include "tools/warpsmith/terminal/table.h"

@@ -13,8 +13,8 @@
 
 #include "common/base/parse.h"
 #include "common/client/json.h"
-#include "common/model/outcome.h"
-#include "common/model/triton_source.h"
+#include "common/model/candidates/triton_source.h"
+#include "common/model/outcomes/outcome.h"
 #include "common/runtime/files.h"
 #include "tools/warpsmith/evaluation/compile_check.h"
 #include "tools/warpsmith/evaluation/kernel_sources.h"

@@ -14,7 +14,7 @@
 
 #include "common/client/paging.h"
 #include "common/episode/tool_work.h"
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "common/serving/core/reply_json.h"
 #include "common/wire/from_json.h"
 #include "tools/warpsmith/evaluation/answer_names.h"

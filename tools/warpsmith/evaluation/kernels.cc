@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <set>
 
-#include "common/model/advice.h"
-#include "common/model/outcome.h"
-#include "common/model/task.h"
+#include "common/model/outcomes/advice.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/tasks/task.h"
 #include "common/suite/plan_file.h"
 #include "common/suite/resolve.h"
 #include "tools/warpsmith/terminal/table.h"

@@ -1,6 +1,6 @@
 #include "tools/warpsmith/evaluation/record_flags.h"
 
-#include "common/model/device_kind.h"
+#include "common/model/devices/device_kind.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/shared_flags.h"
 

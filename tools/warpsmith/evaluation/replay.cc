@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "common/model/outcome.h"
-#include "common/model/resized_cases.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/outcomes/resized_cases.h"
 #include "tools/warpsmith/evaluation/explain.h"
 #include "tools/warpsmith/terminal/table.h"
 

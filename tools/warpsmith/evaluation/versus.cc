@@ -6,8 +6,8 @@
 #include <cmath>
 #include <vector>
 
-#include "common/model/outcome.h"
-#include "common/model/resized_cases.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/outcomes/resized_cases.h"
 #include "evaluator/judgement/statistics.h"
 
 namespace warpsmith {

@@ -7,7 +7,7 @@
 #include <thread>
 #include <utility>
 
-#include "common/model/device_kind.h"
+#include "common/model/devices/device_kind.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "evaluator/shell/process_evaluator.h"

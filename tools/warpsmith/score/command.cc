@@ -1,7 +1,7 @@
 #include "tools/warpsmith/score/command.h"
 
-#include "common/model/baselines.h"
-#include "common/model/device_kind.h"
+#include "common/model/devices/device_kind.h"
+#include "common/model/outcomes/baselines.h"
 #include "tools/warpsmith/score/score.h"
 #include "tools/warpsmith/shared_flags.h"
 #include "tools/warpsmith/subcommand.h"

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "common/model/agent_steps.h"
-#include "common/model/token_context.h"
+#include "common/model/episodes/agent_steps.h"
+#include "common/model/episodes/token_context.h"
 #include "common/serving/core/reply_json.h"
 
 namespace warpsmith {

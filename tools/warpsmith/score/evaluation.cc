@@ -9,7 +9,7 @@
 #include <set>
 #include <utility>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "common/runtime/sha256.h"
 #include "common/serving/core/reply_json.h"
 #include "common/wire/from_json.h"

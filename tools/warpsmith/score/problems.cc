@@ -14,9 +14,9 @@
 
 #include "common/base/parse.h"
 #include "common/lowering/problem_import.h"
-#include "common/model/baselines.h"
-#include "common/model/task.h"
-#include "common/model/tolerance.h"
+#include "common/model/outcomes/baselines.h"
+#include "common/model/tasks/task.h"
+#include "common/model/tensors/tolerance.h"
 #include "common/runtime/files.h"
 #include "common/runtime/sha256.h"
 #include "common/runtime/subprocess.h"

@@ -4,10 +4,10 @@
 #include <cctype>
 #include <utility>
 
-#include "common/model/baselines.h"
-#include "common/model/outcome.h"
-#include "common/model/resized_cases.h"
-#include "common/model/unsupported.h"
+#include "common/model/outcomes/baselines.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/outcomes/resized_cases.h"
+#include "common/model/outcomes/unsupported.h"
 #include "common/runtime/sha256.h"
 #include "tools/warpsmith/evaluation/answer_names.h"
 

@@ -11,10 +11,10 @@
 #include <utility>
 
 #include "common/client/paging.h"
-#include "common/model/baselines.h"
-#include "common/model/policy_kind.h"
-#include "common/model/run.h"
-#include "common/model/run_check.h"
+#include "common/model/outcomes/baselines.h"
+#include "common/model/runs/policy_kind.h"
+#include "common/model/runs/run.h"
+#include "common/model/runs/run_check.h"
 #include "common/runtime/files.h"
 #include "common/runtime/sha256.h"
 #include "common/serving/core/reply_json.h"

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/model/tolerance.h"
-#include "common/model/worker_parts.h"
+#include "common/model/devices/worker_parts.h"
+#include "common/model/tensors/tolerance.h"
 #include "common/runtime/files.h"
 #include "common/wire/json.h"
 #include "evaluator/judgement/accepted_sizes.h"

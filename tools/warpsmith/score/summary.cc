@@ -10,9 +10,9 @@
 #include <span>
 #include <utility>
 
-#include "common/model/baselines.h"
-#include "common/model/score_rows.h"
-#include "common/model/scores.h"
+#include "common/model/outcomes/baselines.h"
+#include "common/model/scores/score_rows.h"
+#include "common/model/scores/scores.h"
 #include "common/wire/json.h"
 #include "tools/warpsmith/score/tables.h"
 

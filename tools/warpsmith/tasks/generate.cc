@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "common/model/device_kind.h"
+#include "common/model/devices/device_kind.h"
 #include "common/runtime/files.h"
 #include "common/wire/json.h"
 #include "generator/aten/shell/graph_tracer.h"

@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 
 #include "common/lowering/problem_import.h"
-#include "common/model/tolerance.h"
+#include "common/model/tensors/tolerance.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/runtime/subprocess.h"

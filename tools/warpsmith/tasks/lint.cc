@@ -2,7 +2,7 @@
 #include <fmt/format.h>
 
 #include "common/lowering/own_suite.h"
-#include "common/model/policy_kind.h"
+#include "common/model/runs/policy_kind.h"
 #include "common/runtime/files.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/tasks/references.h"

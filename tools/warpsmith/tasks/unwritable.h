@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "common/model/policy_kind.h"
+#include "common/model/runs/policy_kind.h"
 #include "policy/grammar/writable.h"
 #include "policy/search/shell/fusion_spaces.h"
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "schema/client.h"
 
 namespace warpsmith {

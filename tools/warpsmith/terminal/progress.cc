@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
-#include "common/model/discards.h"
-#include "common/model/policy_kind.h"
-#include "common/model/trajectory.h"
+#include "common/model/episodes/trajectory.h"
+#include "common/model/runs/discards.h"
+#include "common/model/runs/policy_kind.h"
 #include "tools/warpsmith/terminal/sharing.h"
 #include "tools/warpsmith/terminal/table.h"
 #include "tools/warpsmith/terminal/throughput_text.h"

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "common/model/device_filter.h"
+#include "common/model/devices/device_filter.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/terminal/progress.h"
 #include "tools/warpsmith/terminal/table.h"

@@ -7,9 +7,9 @@
 #include <string_view>
 #include <vector>
 
-#include "common/model/baselines.h"
-#include "common/model/run.h"
-#include "common/model/validation.h"
+#include "common/model/outcomes/baselines.h"
+#include "common/model/runs/run.h"
+#include "common/model/runs/validation.h"
 #include "tools/warpsmith/terminal/table.h"
 
 namespace warpsmith {

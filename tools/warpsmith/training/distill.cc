@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "common/model/device_kind.h"
+#include "common/model/devices/device_kind.h"
 #include "tools/warpsmith/process/programs.h"
 #include "tools/warpsmith/subcommand.h"
 #include "tools/warpsmith/tasks/shipped_files.h"

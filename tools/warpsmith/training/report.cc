@@ -10,7 +10,7 @@
 #include "common/client/client.h"
 #include "common/client/json.h"
 #include "common/client/paging.h"
-#include "common/model/outcome.h"
+#include "common/model/outcomes/outcome.h"
 #include "common/runtime/files.h"
 #include "common/suite/task_names.h"
 #include "common/wire/json.h"

@@ -1,6 +1,6 @@
 // warpsmith run: submits a run and follows it. The run is the coordinator's: this command can be
 // interrupted, and the coordinator restarted, without harm to it.
-#include "common/model/run.h"
+#include "common/model/runs/run.h"
 
 #include <fmt/format.h>
 

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "common/client/transfers.h"
-#include "common/model/device_kind.h"
-#include "common/model/policy_kind.h"
-#include "common/model/run.h"
+#include "common/model/devices/device_kind.h"
+#include "common/model/runs/policy_kind.h"
+#include "common/model/runs/run.h"
 #include "common/packs/run_upload.h"
 #include "common/runtime/files.h"
 #include "tools/warpsmith/tasks/references.h"

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "common/episode/tool_work.h"
-#include "common/model/agent_steps.h"
+#include "common/model/episodes/agent_steps.h"
 #include "common/serving/core/reply_json.h"
 #include "common/suite/imported_files.h"
 #include "generator/aten/shell/default_kernels.h"

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <vector>
 
-#include "common/model/baselines.h"
-#include "common/model/outcome.h"
-#include "common/model/profile_text.h"
+#include "common/model/outcomes/baselines.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/outcomes/profile_text.h"
 #include "common/runtime/files.h"
 #include "common/serving/core/reply_json.h"
 #include "tools/warpsmith/evaluation/versus.h"

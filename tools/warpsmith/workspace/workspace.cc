@@ -8,12 +8,12 @@
 #include <utility>
 
 #include "common/client/client.h"
-#include "common/model/agent_steps.h"
-#include "common/model/baselines.h"
-#include "common/model/device_kind.h"
-#include "common/model/outcome.h"
-#include "common/model/run.h"
-#include "common/model/triton_source.h"
+#include "common/model/candidates/triton_source.h"
+#include "common/model/devices/device_kind.h"
+#include "common/model/episodes/agent_steps.h"
+#include "common/model/outcomes/baselines.h"
+#include "common/model/outcomes/outcome.h"
+#include "common/model/runs/run.h"
 #include "common/runtime/files.h"
 #include "common/suite/imported_files.h"
 #include "policy/agent/workspace_template.h"

@@ -1,0 +1,100 @@
+#include "common/model/scores/validation_estimates.h"
+
+#include <cmath>
+#include <optional>
+#include <vector>
+
+#include "common/model/outcomes/baselines.h"
+#include "common/model/rewards/episode_reward.h"
+
+namespace warpsmith {
+namespace {
+
+std::optional<ScoreFigure> RoundFigure(const std::optional<ScoreEstimate>& estimate,
+                                       double at = 0) {
+  if (!estimate) return std::nullopt;
+  return ScoreFigure{
+      .at = at, .value = estimate->value, .low = estimate->low, .high = estimate->high};
+}
+
+}  // namespace
+
+void RoundTotals::Add(const ValidationSample& sample) {
+  if (sample.outcome == "infrastructure") return;
+  ++evaluations_;
+  TaskTotals& task = tasks_[sample.task];
+  task.reward.Add(sample.reward);
+  task.correct.Add(sample.outcome == "correct" ? 1 : 0);
+  task.fast.Add(sample.speedup > fast_threshold_ ? 1 : 0);
+  task.fast_compile.Add(sample.speedup_compile > fast_threshold_ ? 1 : 0);
+  if (sample.speedup > 0) task.log_speedup.Add(std::log(sample.speedup));
+  if (sample.speedup_compile > 0) task.log_speedup_compile.Add(std::log(sample.speedup_compile));
+  if (const double faster = SpeedupOverFaster(sample.speedup, sample.speedup_compile); faster > 0)
+    task.log_speedup_faster.Add(std::log(faster));
+  EpisodeTotals& episode = task.episodes[sample.episode];
+  episode.rewards.push_back({.reward = sample.reward, .cheated = sample.cheated});
+  episode.over_eager.AddTurn(sample.outcome, sample.speedup);
+  episode.over_compile.AddTurn(sample.outcome, sample.speedup_compile);
+}
+
+void RoundTotals::EstimateByEpisode(std::string_view episode_reward,
+                                    ValidationEstimates& estimates) const {
+  std::vector<ProblemSum> rewards;
+  std::vector<ProblemSamples> over_eager, over_compile;
+  for (const auto& [id, task] : tasks_) {
+    rewards.emplace_back();
+    over_eager.emplace_back();
+    over_compile.emplace_back();
+    for (const auto& [number, episode] : task.episodes) {
+      rewards.back().Add(EpisodeReward(episode_reward, episode.rewards));
+      over_eager.back().push_back(episode.over_eager);
+      over_compile.back().push_back(episode.over_compile);
+    }
+  }
+  estimates.episode_reward = RoundFigure(ClusteredMean(rewards));
+  estimates.episode_correct_rate = RoundFigure(PassAtK(over_eager, 1));
+  estimates.episode_fast_p = RoundFigure(FastP(over_eager, fast_threshold_), fast_threshold_);
+  estimates.episode_speedup = RoundFigure(GeometricMeanSpeedup(over_eager));
+  estimates.episode_speedup_compile = RoundFigure(GeometricMeanSpeedup(over_compile));
+  if (estimates.episode_speedup_compile)
+    estimates.episode_fast_p_compile =
+        RoundFigure(FastP(over_compile, fast_threshold_), fast_threshold_);
+}
+
+ValidationEstimates RoundTotals::Estimates(const RoundTotals& first,
+                                           std::string_view episode_reward) const {
+  const auto by_task = [&](ProblemSum TaskTotals::*member) {
+    std::vector<ProblemSum> sums;
+    sums.reserve(tasks_.size());
+    for (const auto& [id, task] : tasks_) sums.push_back(task.*member);
+    return sums;
+  };
+  ValidationEstimates estimates{
+      .mean_reward = RoundFigure(ClusteredMean(by_task(&TaskTotals::reward))),
+      .correct_rate = RoundFigure(ClusteredRate(by_task(&TaskTotals::correct))),
+      .fast_p = RoundFigure(ClusteredRate(by_task(&TaskTotals::fast)), fast_threshold_),
+      .speedup = RoundFigure(ClusteredGeometricMean(by_task(&TaskTotals::log_speedup))),
+      .speedup_compile =
+          RoundFigure(ClusteredGeometricMean(by_task(&TaskTotals::log_speedup_compile))),
+      .speedup_faster =
+          RoundFigure(ClusteredGeometricMean(by_task(&TaskTotals::log_speedup_faster)))};
+  if (estimates.speedup_compile)
+    estimates.fast_p_compile =
+        RoundFigure(ClusteredRate(by_task(&TaskTotals::fast_compile)), fast_threshold_);
+  std::vector<ProblemSum> log_gains;
+  for (const auto& [id, task] : tasks_) {
+    estimates.compile_timed_evaluations += static_cast<int64_t>(task.log_speedup_compile.count);
+    const auto earlier = first.tasks_.find(id);
+    if (earlier == first.tasks_.end()) continue;
+    const ProblemSum& before = earlier->second.log_speedup;
+    const ProblemSum& after = task.log_speedup;
+    if (before.count > 0 && after.count > 0)
+      log_gains.push_back({.sum = after.sum / after.count - before.sum / before.count, .count = 1});
+  }
+  estimates.gain = RoundFigure(ClusteredGeometricMean(log_gains));
+  estimates.gain_tasks = static_cast<int64_t>(log_gains.size());
+  EstimateByEpisode(episode_reward, estimates);
+  return estimates;
+}
+
+}  // namespace warpsmith
