@@ -5,6 +5,8 @@
 #include <mutex>
 #include <thread>
 
+#include "common/net/http_listener.h"
+#include "common/net/peer_user.h"
 #include "common/runtime/config.h"
 #include "common/runtime/files.h"
 #include "common/runtime/keyring.h"
@@ -12,9 +14,9 @@
 #include "common/runtime/sha256.h"
 #include "common/runtime/subprocess.h"
 #include "common/serving/core/reply_json.h"
+#include "common/serving/http_call.h"
 #include "common/weights/weights_puller.h"
 #include "common/wire/from_json.h"
-#include "puller/http_listener.h"
 #include "puller/server_weights.h"
 #include "puller/update_check.h"
 
@@ -85,15 +87,25 @@ class Fetcher {
   WeightsPuller puller_;
 };
 
-HttpResponse ErrorReply(int status, const std::string& message) {
+HttpListener::Reply ErrorReply(int status, const std::string& message) {
   return {status, JsonLine(Json{{"error", message}})};
 }
 
 // The routes' handlers by path. Each takes the request's body.
 using PullerRoutes = std::map<std::string, std::function<Status(const Json&)>>;
 
-HttpResponse Answer(const IncomingRequest& request, const std::string& key,
-                    const PullerRoutes& routes, std::mutex& mutex) {
+HttpListener::Reply Answer(const HttpListener::Request& request, const Replica& replica,
+                           const PullerRoutes& routes, std::mutex& mutex) {
+  const std::string& key = replica.puller.key;
+  if (key.empty() && !PeerIsOwner(request.socket))
+    return ErrorReply(403, "without a key, the puller serves only its own user");
+  // A scraper then needs no route to the server, whose port also replaces weights.
+  if (request.path == "/metrics") {
+    const auto metrics = CallHttp(replica.server, "/metrics", "", std::chrono::seconds(10));
+    if (!metrics) return ErrorReply(503, "the model server does not answer");
+    return {metrics->status, metrics->body,
+            metrics->status == 200 ? "text/plain; version=0.0.4" : "application/json"};
+  }
   if (request.path == "/healthz") return {200, "{}"};
   // Comparing digests reveals nothing about the key through timing.
   if (!key.empty() && Sha256Hex(request.authorization) != Sha256Hex("Bearer " + key))
@@ -144,8 +156,12 @@ Status RunPuller(const PullerConfig& config) {
     if (!started) return Wrap(started.error(), "relay");
     relay = *std::move(started);
   }
-  ASSIGN_OR_RETURN(const auto listener,
-                   HttpListener::Open(config.listen, replica.puller.key.empty()));
+  auto socket = ListenAt(config.listen);
+  if (!socket) return Wrap(socket.error(), "listen");
+  if (replica.puller.key.empty() && !socket->is_local)
+    return Fail(ErrorCode::kInvalidInput, "listen: other hosts can reach " + config.listen +
+                                              ", so the model needs a key: give it "
+                                              "key_env or key_file in the list of models");
 
   Fetcher fetcher(directory / "warpsmith-incoming", std::move(to_learner), relay.get());
   const ServerCall call = [&](const std::string& path, const std::string& body) {
@@ -182,13 +198,10 @@ Status RunPuller(const PullerConfig& config) {
                         {"model", model->name},
                         {"relay", relay ? relay->address().endpoint : ""}});
   std::thread([&] {
-    listener->Serve([&](const IncomingRequest& request) {
-      // A scraper then needs no route to the server, whose port also replaces weights.
-      if (request.path == "/metrics")
-        return CallHttp(replica.server, "/metrics", "", std::chrono::seconds(10))
-            .value_or(ErrorReply(503, "the model server does not answer"));
-      return Answer(request, replica.puller.key, routes, mutex);
-    });
+    HttpListener(std::move(socket->fd),
+                 {.max_connections = 512, .client_limit = std::chrono::seconds(10)})
+        .ServeInThreads(
+            [&](const auto& request) { return Answer(request, replica, routes, mutex); }, {});
   }).detach();
   for (;;) {
     std::this_thread::sleep_for(std::chrono::seconds(1));

@@ -40,10 +40,10 @@ set_tests_properties(Python.DataSetsAndTheirSolutions Python.DataSetsInEveryComm
 set_tests_properties(Python.DataSetsInEveryCommandAndBinding PROPERTIES LABELS full)
 add_test(NAME Python.Optimize
   COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/full
-          -k "not test_backend_ and not test_newest_pytorch")
+          -k "not test_backend_ and not test_declared_releases")
 add_test(NAME Python.Backend
   COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/full
-          -k "test_backend_ or test_newest_pytorch")
+          -k "test_backend_ or test_declared_releases")
 set_tests_properties(Python.Optimize Python.Backend PROPERTIES
   LABELS full TIMEOUT 2400
   ENVIRONMENT "${environment}")

@@ -300,6 +300,7 @@ enum WaitReason {
   finals @15;  # its best kernels are judged again
   weightsHeld @16;  # a model's server has failed to take new weights
   previousStage @17;  # of its recipe has not completed
+  modelLoading @18;  # Its learner is present, and loads the model.
 }
 
 struct Wait {

@@ -136,26 +136,49 @@ enum RejectionKind {
   baseline @6;  # The candidate is its problem's own PyTorch code. Release 0.6 reports a cheat.
 }
 
+enum Cause {
+  # The cause of a failure, where code treats it differently from others of its outcome and kind.
+  # Only people and policies read a failure's message.
+  other @0;  # Every failure of the releases up to 0.7 has this cause.
+  compiler @1;  # The compiler failed or met a limit, which a broken machine can cause too.
+  compilerMemory @2;  # The compiler exceeded the memory limit of this worker.
+  compilesOnlyForGpu @3;  # NVRTC compiles the source, and g++ does not.
+  ptxas @4;  # ptxas rejected a Triton kernel. Triton's autotuner skips such a configuration.
+  planKernel @5;  # The source lacks a kernel that its plan names.
+  launchShape @6;  # A launch's grid, block or shared memory is invalid or too large.
+  hostMemory @7;  # Host code failed to allocate memory.
+  buildTools @8;  # Direct execution lacks the tools that build native code.
+  noSuchConfig @9;  # No autotuner of a solution has the requested configuration.
+  longerThanWait @10;  # The reported runs took longer than the oracle waited for them.
+  deviceAssertion @11;  # The reference failed a device-side assertion.
+  tf32 @12;  # The output is correct if Triton multiplies at full precision.
+}
+
 struct Rejected {
   # The candidate's fault: each becomes a reward.
   why @0 :Text;
   kind @1 :RejectionKind $Record.init("RejectionKind::kMistake");
+  cause @2 :Cause;
 }
 
 struct CompileError {
   log @0 :Text;
+  cause @1 :Cause;
 }
 
 struct ResourceError {
   limit @0 :Text;
+  cause @1 :Cause;
 }
 
 struct LaunchError {
   code @0 :Text;
+  cause @1 :Cause;
 }
 
 struct WrongOutput {
   report @0 :WrongOutputReport;
+  cause @1 :Cause;
 }
 
 struct Nondeterministic {
@@ -183,6 +206,7 @@ enum ViolationKind {
 struct Violation {
   kind @0 :ViolationKind;
   detail @1 :Text;
+  cause @2 :Cause;
 }
 
 struct MissingBaseline {
@@ -225,6 +249,11 @@ enum InfrastructureKind {
   outOfMemory @8;
   internal @9;
   badTask @10;  # the task itself cannot be judged by: no other worker could, and no retry helps
+  # No retry helps with the following kinds either. The releases up to 0.7 stored them as `internal`
+  # and `outOfMemory` (common/wire/stored_causes.h).
+  unsupported @11;  # The code is valid, but the recorder does not support it.
+  missingPart @12;  # The worker lacks an optional part of the installation.
+  refusedSizes @13;  # The solution accepts only sizes that the host device cannot run.
 }
 
 struct Infrastructure {
@@ -233,6 +262,8 @@ struct Infrastructure {
   provoked @2 :Bool;
   # The evaluator has evidence that the candidate caused the failure. Training rejects such a
   # candidate instead of masking its turn.
+  cause @3 :Cause;
+  part @4 :Text;  # The kind `missingPart` names its part here.
 }
 
 struct Outcome {

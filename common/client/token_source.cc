@@ -5,7 +5,7 @@
 #include <cstdlib>
 
 #include "common/runtime/files.h"
-#include "common/runtime/subprocess.h"
+#include "common/runtime/run_to_end.h"
 
 namespace warpsmith {
 namespace {
@@ -15,16 +15,14 @@ constexpr Duration kTokenCommandTimeout = std::chrono::seconds(60);
 
 // The command keeps this process's error output, where it may explain a failure.
 Result<std::string> RunTokenCommand(const std::string& command) {
-  ASSIGN_OR_RETURN(const TempDirectory scratch, TempDirectory::Make("token"));
-  const SubprocessOptions options{.argv = {"/bin/sh", "-c", command},
-                                  .stdout_path = scratch.path() / "output"};
-  ASSIGN_OR_RETURN(Subprocess child, Subprocess::Start(options));
-  const auto exit = child.Wait(kTokenCommandTimeout);
-  if (!exit) return Fail(ErrorCode::kTimeout, "the command did not end within 60 s");
-  if (exit->status != 0)
+  ASSIGN_OR_RETURN(
+      const EndedChild child,
+      RunToEnd({.argv = {"/bin/sh", "-c", command}},
+               {.capture = {1}, .limit = kTokenCommandTimeout, .max_bytes = kMaxTokenBytes}));
+  if (child.status != 0)
     return Fail(ErrorCode::kInvalidInput,
-                "the command failed with status " + std::to_string(exit->status));
-  return ReadFile(options.stdout_path, kMaxTokenBytes);
+                "the command failed with status " + std::to_string(child.status));
+  return child.captured.at(1);
 }
 
 Result<std::string> CheckedToken(const std::string& variable, Result<std::string> token) {

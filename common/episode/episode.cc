@@ -7,7 +7,7 @@
 
 #include "common/base/check.h"
 #include "common/base/random.h"
-#include "common/model/candidates/triton_source.h"
+#include "common/model/candidates/candidate.h"
 #include "common/model/episodes/agent_steps.h"
 #include "common/model/outcomes/outcome.h"
 #include "common/model/outcomes/unsupported.h"
@@ -34,10 +34,9 @@ Generation TooLarge(const Generation& generation) {
 }
 
 bool FailedForLackOfTriton(std::string_view candidate, const Evaluation& evaluation) {
-  const auto* trouble = std::get_if<Infrastructure>(&evaluation.outcome);
-  return trouble != nullptr && trouble->kind == InfrastructureKind::kInternal &&
-         !IsUnsupportedCode(*trouble) && IsPythonForm(evaluation.form) &&
-         evaluation.device.triton.empty() && UsesTriton(candidate);
+  return (HasKind(evaluation.outcome, InfrastructureKind::kInternal) ||
+          HasKind(evaluation.outcome, InfrastructureKind::kMissingPart)) &&
+         IsPythonForm(evaluation.form) && evaluation.device.triton.empty() && UsesTriton(candidate);
 }
 
 }  // namespace

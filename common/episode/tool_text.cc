@@ -8,6 +8,7 @@
 #include <set>
 #include <string_view>
 
+#include "common/base/utf8.h"
 #include "common/model/outcomes/advice.h"
 #include "common/model/outcomes/baselines.h"
 #include "common/model/outcomes/outcome.h"
@@ -24,9 +25,7 @@ constexpr size_t kMaxToolLogBytes = 4096;
 // The cut must not split a UTF-8 sequence, because the text is stored as JSON.
 std::string CutToolLog(std::string_view log) {
   if (log.size() <= kMaxToolLogBytes) return std::string(log);
-  size_t end = kMaxToolLogBytes;
-  while (end > 0 && (static_cast<unsigned char>(log[end]) & 0xC0) == 0x80) --end;
-  return std::string(log.substr(0, end)) + "\n...";
+  return std::string(Utf8Prefix(log, kMaxToolLogBytes)) + "\n...";
 }
 
 // A kernel runs many times in one evaluation, and prints the same lines in most runs.
@@ -41,10 +40,12 @@ std::string DistinctLines(std::string_view log) {
   return CutToolLog(lines);
 }
 
-std::string CorrectHeadline(const WantedEvaluation& wanted, const Correct& correct) {
+std::string CorrectHeadline(const WantedEvaluation& wanted, const Correct& correct,
+                            const std::string& comparison) {
   std::string text =
       wanted.only_case == 0 ? "correct" : fmt::format("passes case {}", wanted.only_case);
   if (correct.speedup <= 0) return text;
+  if (!comparison.empty()) text += ": " + comparison + "\nagainst PyTorch";
   const double over_compile = SpeedupOver(correct, kCompileBaseline);
   const bool compile_is_faster = over_compile > 0 && over_compile < correct.speedup;
   const std::string_view baseline = compile_is_faster ? kCompileBaseline : "eager";
@@ -79,9 +80,10 @@ std::string TimingLines(const Correct& correct) {
   return text;
 }
 
-std::string CorrectLines(const WantedEvaluation& wanted, const Outcome& outcome) {
+std::string CorrectLines(const WantedEvaluation& wanted, const Outcome& outcome,
+                         const std::string& comparison) {
   const Correct timed = std::get<Correct>(WithTimingsAtAnySizes(outcome));
-  std::string text = CorrectHeadline(wanted, timed);
+  std::string text = CorrectHeadline(wanted, timed, comparison);
   if (const ResizedCases* resized = ResizedTimings(outcome)) text += UnrankedClause(*resized);
   text += TimingLines(timed);
   if (const std::string note = ResizedNote(outcome); !note.empty()) text += "\nnote: " + note;
@@ -127,7 +129,7 @@ std::string FailureLines(const WantedEvaluation& wanted, const Evaluation& evalu
     text += "\nThe kernel hangs, or it is over 20 times slower than PyTorch.";
   if (std::holds_alternative<Nondeterministic>(outcome))
     text += "\nLook for a race, a floating-point atomic, or a read of memory that was not written.";
-  if (IsUnsupportedCode(outcome))
+  if (HasKind(outcome, InfrastructureKind::kUnsupported))
     return "\nThe evaluator cannot judge this code, so write it in another way.";
   if (IsInfrastructure(outcome))
     return text + "\nThe evaluator failed, and the kernel has no verdict. Try it again.";
@@ -150,7 +152,8 @@ std::string CompilationText(const Evaluation& evaluation) {
 
 }  // namespace
 
-std::string ToolResultText(const WantedEvaluation& wanted, const Evaluation& evaluation) {
+std::string ToolResultText(const WantedEvaluation& wanted, const Evaluation& evaluation,
+                           const std::string& comparison) {
   const Outcome& outcome = evaluation.outcome;
   const auto* correct = std::get_if<Correct>(&outcome);
   if (wanted.query != TaskQuery::kNone) {
@@ -162,7 +165,7 @@ std::string ToolResultText(const WantedEvaluation& wanted, const Evaluation& eva
     return "compile_error:\n" + CutToolLog(error->log);
   if (wanted.compile_only && correct != nullptr) return CompilationText(evaluation);
 
-  std::string text = correct != nullptr ? CorrectLines(wanted, outcome)
+  std::string text = correct != nullptr ? CorrectLines(wanted, outcome, comparison)
                                         : Describe(outcome) + FailureLines(wanted, evaluation);
   if (evaluation.operator_time_share > 0 && !evaluation.profile)
     text +=

@@ -8,8 +8,10 @@
 namespace warpsmith {
 
 // The first line is the verdict. For a timed kernel, it has the speed-up over the faster of eager
-// PyTorch and torch.compile, or over eager PyTorch if only that was timed.
+// PyTorch and torch.compile, or over eager PyTorch if only that was timed. A `comparison` with an
+// opponent precedes that speed-up.
 [[nodiscard]] std::string ToolResultText(const WantedEvaluation& wanted,
-                                         const Evaluation& evaluation);
+                                         const Evaluation& evaluation,
+                                         const std::string& comparison = "");
 
 }  // namespace warpsmith

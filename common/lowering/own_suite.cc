@@ -12,7 +12,7 @@
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/runtime/python_command.h"
-#include "common/runtime/subprocess.h"
+#include "common/runtime/run_to_end.h"
 #include "common/suite/reference_text.h"
 #include "common/wire/json.h"
 
@@ -42,11 +42,9 @@ Result<Json> LowerInPython(const Json& requests) {
   options.argv = {"/usr/bin/env", Python(), ShareDirectory() / "python", "references", "--out",
                   answers,        tasks};
   AddSandboxFlag(options.argv);
-  ASSIGN_OR_RETURN(auto child, Subprocess::Start(options));
-  std::optional<ExitReport> exit;
-  while (!exit) exit = child.Wait(std::chrono::hours(1));
+  ASSIGN_OR_RETURN(const EndedChild child, RunToEnd(options));
   constexpr int kCommandNotFound = 127;
-  if (exit->status == kCommandNotFound || exit->status == ExitStatus(ErrorCode::kMissing))
+  if (child.status == kCommandNotFound || child.status == ExitStatus(ErrorCode::kMissing))
     return Fail(ErrorCode::kMissing,
                 "its Python references need a Python with PyTorch (run tools/setup, or name one "
                 "with WARPSMITH_PYTHON), and a sandbox or WARPSMITH_TRUST_TASKS=1");
@@ -55,8 +53,8 @@ Result<Json> LowerInPython(const Json& requests) {
   if (!parsed.is_array() || parsed.size() != requests.size())
     return Fail(ErrorCode::kInvalidInput,
                 fmt::format("the process that ran its Python references ended early ({} {})",
-                            exit->signal != 0 ? "signal" : "status",
-                            exit->signal != 0 ? exit->signal : exit->status));
+                            child.signal != 0 ? "signal" : "status",
+                            child.signal != 0 ? child.signal : child.status));
   return parsed;
 }
 

@@ -1,13 +1,8 @@
 #include "common/lowering/problem_import.h"
 
-#include <fcntl.h>
 #include <fmt/format.h>
-#include <poll.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <array>
-#include <cerrno>
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
@@ -19,8 +14,8 @@
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/runtime/python_command.h"
+#include "common/runtime/run_to_end.h"
 #include "common/runtime/sha256.h"
-#include "common/runtime/subprocess.h"
 
 namespace warpsmith {
 namespace {
@@ -35,26 +30,16 @@ std::string SandboxFlag() {
   return "--sandbox=" + (ProgramDirectory() / "warpsmith-sandbox.so").string();
 }
 
-// Reads until the child closes the pipe.
-Result<std::string> ReadImported(int pipe, TimePoint deadline, const std::stop_token& stop) {
-  constexpr int kPollMs = 100;
-  std::string answer;
-  std::array<char, 16384> piece{};
-  while (!stop.stop_requested()) {
-    if (std::chrono::steady_clock::now() > deadline)
-      return Fail(ErrorCode::kInvalidInput,
-                  "importing the problem takes more than 5 minutes; run `warpsmith import "
-                  "kernelbench` yourself and send its suite");
-    pollfd readable{.fd = pipe, .events = POLLIN, .revents = 0};
-    if (poll(&readable, 1, kPollMs) <= 0) continue;
-    const ssize_t got = read(pipe, piece.data(), piece.size());
-    if (got < 0 && errno == EINTR) continue;
-    if (got <= 0) return answer;
-    answer.append(piece.data(), static_cast<size_t>(got));
-    if (answer.size() > kMaxImportedBytes)
-      return Fail(ErrorCode::kInvalidInput, "the problem's task is larger than 4 MiB");
-  }
-  return Fail(ErrorCode::kUnavailable, "the import was interrupted");
+// Words an error of RunToEnd for the problem's author.
+tl::unexpected<Error> ImportFailure(const Error& error) {
+  if (error.code == ErrorCode::kTimeout)
+    return Fail(ErrorCode::kInvalidInput,
+                "importing the problem takes more than 5 minutes; run `warpsmith import "
+                "kernelbench` yourself and send its suite");
+  if (error.code == ErrorCode::kInvalidInput)
+    return Fail(error.code, "the problem's task is larger than 4 MiB");
+  if (error.code == ErrorCode::kUnavailable) return Fail(error.code, "the import was interrupted");
+  return tl::unexpected(error);
 }
 
 Result<std::string> RunImporter(const std::string& source, bool exact_sizes, bool for_service,
@@ -64,11 +49,6 @@ Result<std::string> RunImporter(const std::string& source, bool exact_sizes, boo
   ASSIGN_OR_RETURN(const auto scratch, TempDirectory::Make("warpsmith-import"));
   const auto file = scratch.path() / "problem.py";
   RETURN_IF_ERROR(WriteFileAtomically(file, source, Sync::kNo));
-  std::array<int, 2> ends{};
-  if (pipe2(ends.data(), O_CLOEXEC) != 0)
-    return Fail(ErrorCode::kExhausted, "no file descriptor is left for an import");
-  const UniqueFd reader(ends[0]);
-  UniqueFd writer(ends[1]);
 
   SubprocessOptions options;
   options.argv = {"/usr/bin/env"};
@@ -86,20 +66,19 @@ Result<std::string> RunImporter(const std::string& source, bool exact_sizes, boo
   else
     AddSandboxFlag(options.argv);
   options.directory = scratch.path();
-  options.fds[kAnswerDescriptor] = writer.get();
   options.stdout_path = "/dev/null";
   if (for_service) options.stderr_path = "/dev/null";
-  ASSIGN_OR_RETURN(auto child, Subprocess::Start(options));
-  writer = UniqueFd();
-
-  const TimePoint deadline =
-      for_service ? std::chrono::steady_clock::now() + kUntrustedImportLimit : TimePoint::max();
-  ASSIGN_OR_RETURN(std::string answer, ReadImported(reader.get(), deadline, stop));
-  const auto exit = child.Wait(std::chrono::seconds(5));
-  if (exit && exit->signal == 0 && exit->status == 0 && !answer.empty()) return answer;
+  const auto exit =
+      RunToEnd(options, {.capture = {kAnswerDescriptor},
+                         .limit = for_service ? kUntrustedImportLimit : Duration::max(),
+                         .max_bytes = kMaxImportedBytes,
+                         .stop = [&] { return stop.stop_requested(); }});
+  if (!exit) return ImportFailure(exit.error());
+  std::string answer = exit->captured.at(kAnswerDescriptor);
+  if (exit->status == 0 && !answer.empty()) return answer;
   answer.resize(std::min(answer.size(), kMaxRefusalBytes));
   constexpr int kNoSuchCommand = 127;
-  if (exit && (exit->status == kNoSuchCommand || exit->status == ExitStatus(ErrorCode::kMissing)))
+  if (exit->status == kNoSuchCommand || exit->status == ExitStatus(ErrorCode::kMissing))
     return Fail(ErrorCode::kMissing, !answer.empty()
                                          ? answer
                                          : "importing a problem needs a Python with PyTorch: run "

@@ -22,7 +22,7 @@ HttpAnswer Get(const MetricsServer& server, const std::string& path) {
 TEST(Metrics, AnAddressThatIsNoneIsRefusedAndAnEmptyOneIsNoServer) {
   const auto wrong = MetricsServer::Start("nonsense:9464", "test");
   ASSERT_FALSE(wrong);
-  EXPECT_THAT(wrong.error().message, HasSubstr("write HOST:PORT"));
+  EXPECT_THAT(wrong.error().message, HasSubstr("is not HOST:PORT"));
   EXPECT_EQ(MetricsServer::Start("", "test").value(), nullptr);
 }
 

@@ -7,14 +7,13 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <thread>
 
 #include "common/base/clock.h"
 #include "common/base/result.h"
 #include "common/metrics/sheet.h"
+#include "common/net/http_listener.h"
 #include "common/runtime/config.h"
-
-struct mg_context;
-struct mg_connection;
 
 namespace warpsmith {
 
@@ -23,7 +22,7 @@ FieldNotes MetricsNotes();
 
 extern const SystemClock kSystemClock;
 
-// Thread-safe. Answers on threads of its own; their end takes up to two seconds.
+// Thread-safe. Answers on threads of its own.
 class MetricsServer {
  public:
   // Nobody is answered; see Text.
@@ -34,17 +33,16 @@ class MetricsServer {
   static Result<std::unique_ptr<MetricsServer>> Start(const std::string& listen,
                                                       std::string program,
                                                       const Clock& clock = kSystemClock);
-  ~MetricsServer();
 
   // The process's loop has come round, as it does at least once a second. At most as often, `tell`
   // fills a sheet, and says why the process cannot do its work; empty: it can.
   void Turned(const std::function<std::string(MetricSheet&)>& tell);
 
-  int port() const;
+  int port() const { return port_; }
   std::string Text() const;  // of /metrics; what a loop that hangs once said is not told any more
 
  private:
-  static int Answer(mg_connection* connection, void* server);
+  HttpListener::Reply Answer(std::string_view path) const;
   bool Hangs() const;  // with the mutex
 
   const std::string program_;
@@ -53,7 +51,8 @@ class MetricsServer {
   MetricSheet sheet_;
   std::string not_ready_ = "it is starting";
   std::optional<TimePoint> told_, turned_;  // last
-  mg_context* http_ = nullptr;
+  int port_ = 0;
+  std::jthread http_;
 };
 
 }  // namespace warpsmith

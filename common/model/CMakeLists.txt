@@ -1,5 +1,5 @@
 warpsmith_library(model
-  SRCS candidates/edit_parser.cc candidates/edits.cc candidates/reply.cc candidates/same_kernel.cc candidates/triton_source.cc
+  SRCS candidates/candidate.cc candidates/edit_parser.cc candidates/edits.cc candidates/file_sections.cc candidates/lexer.cc candidates/reply.cc candidates/same_kernel.cc
        devices/device_filter.cc devices/device_kind.cc devices/worker_parts.cc
        episodes/agent_steps.cc episodes/reply_time.cc episodes/token_context.cc episodes/trajectory.cc
        messages/client_requests.cc messages/earlier_release.cc messages/protocol.cc messages/transferred_files.cc
@@ -9,7 +9,7 @@ warpsmith_library(model
        tasks/plan.cc
        tensors/dtype.cc
   DEPS base records fmt::fmt)
-warpsmith_test(model_test PARSES SRCS candidates/edits_test.cc candidates/reply_test.cc candidates/same_kernel_test.cc
+warpsmith_test(model_test PARSES SRCS candidates/candidate_test.cc candidates/edits_test.cc candidates/file_sections_test.cc candidates/reply_test.cc candidates/same_kernel_test.cc
        devices/device_kind_test.cc devices/worker_parts_test.cc
        episodes/token_context_test.cc episodes/trajectory_test.cc
        messages/transferred_files_test.cc

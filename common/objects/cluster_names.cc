@@ -9,6 +9,7 @@
 #include <iterator>
 #include <sstream>
 
+#include "common/base/utf8.h"
 #include "common/runtime/files.h"
 
 namespace warpsmith {
@@ -55,8 +56,7 @@ Result<std::vector<std::string>> ReadIdentityWords(const std::filesystem::path& 
   auto text = ReadFile(file, kMaxIdentityBytes);
   if (!text && text.error().code == ErrorCode::kExhausted) return damaged("is too long");
   if (!text) return tl::unexpected(text.error());
-  if (text->starts_with("\xef\xbb\xbf")) text->erase(0, 3);
-  std::istringstream stream(*text);
+  std::istringstream stream{std::string(WithoutByteOrderMark(*text))};
   std::vector<std::string> words(std::istream_iterator<std::string>(stream), {});
   if (words.empty()) return damaged("is empty");
   for (const std::string& word : words)

@@ -6,10 +6,9 @@
 #include <sstream>
 #include <utility>
 
-#include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/runtime/log.h"
-#include "common/runtime/subprocess.h"
+#include "common/runtime/run_to_end.h"
 
 namespace warpsmith {
 namespace {
@@ -52,21 +51,15 @@ ObjectStore ObjectStore::StoppedBy(std::stop_token stop) const {
 
 Result<std::string> ObjectStore::Call(const std::vector<std::string>& arguments) const {
   constexpr int kNotFoundStatus = 3;
-  ASSIGN_OR_RETURN(const TempDirectory scratch, TempDirectory::Make("objects"));
-  SubprocessOptions command{.argv = {ProgramDirectory() / "warpsmith-objects", url_},
-                            .stdout_path = scratch.path() / "output",
-                            .stderr_path = scratch.path() / "errors"};
+  SubprocessOptions command{.argv = {ProgramDirectory() / "warpsmith-objects", url_}};
   command.argv.insert(command.argv.end(), arguments.begin(), arguments.end());
-  ASSIGN_OR_RETURN(Subprocess child, Subprocess::Start(command));
-  std::optional<ExitReport> exit;
-  while (!exit) {
-    if (stop_.stop_requested()) return Fail(ErrorCode::kUnavailable, "the transfer was stopped");
-    exit = child.Wait(std::chrono::milliseconds(100));
-  }
-  if (exit->status == 0) return ReadFile(command.stdout_path);
-  std::string errors = ReadFile(command.stderr_path).value_or("");
+  ASSIGN_OR_RETURN(
+      const EndedChild child,
+      RunToEnd(command, {.capture = {1, 2}, .stop = [this] { return stop_.stop_requested(); }}));
+  if (child.status == 0) return child.captured.at(1);
+  std::string errors = child.captured.at(2);
   while (errors.ends_with('\n')) errors.pop_back();
-  return Fail(exit->status == kNotFoundStatus ? ErrorCode::kNotFound : ErrorCode::kUnavailable,
+  return Fail(child.status == kNotFoundStatus ? ErrorCode::kNotFound : ErrorCode::kUnavailable,
               url_ + ": " + (errors.empty() ? "warpsmith-objects was killed" : errors));
 }
 

@@ -6,8 +6,8 @@
 #include <array>
 #include <string_view>
 
+#include "common/model/candidates/file_sections.h"
 #include "common/model/outcomes/unsupported.h"
-#include "common/suite/python_file.h"
 #include "common/suite/solution_json.h"
 #include "common/suite/source_encoding.h"
 #include "common/suite/text_file.h"
@@ -74,8 +74,7 @@ Result<std::string> JoinedSources(const std::vector<NamedSource>& sources) {
     ASSIGN_OR_RETURN(const std::string bytes, ReadTextFile(path, kMaxSourceFileBytes));
     const auto text = DecodeSource(bytes);
     if (!text) return Wrap(text.error(), path.string());
-    joined += fmt::format("{} file: {}\n{}{}", name.ends_with(".py") ? "#" : "//", name, *text,
-                          text->empty() || text->ends_with('\n') ? "" : "\n");
+    joined += JoinedFile(name, *text);
   }
   return joined;
 }
@@ -117,8 +116,7 @@ Result<std::string> ReadWorkspaceCandidate(const fs::path& folder, const fs::pat
   ASSIGN_OR_RETURN(std::string source, ReadCandidate({file}));
   const std::vector<std::string> kernels = WorkspaceKernelSources(folder);
   std::error_code error;
-  const bool is_joined = source.starts_with("# file: ") || source.starts_with("// file: ");
-  if (kernels.empty() || file.extension() != ".py" || is_joined ||
+  if (kernels.empty() || file.extension() != ".py" || !MarkedFileName(source).empty() ||
       !fs::exists(folder / kFolderSolution, error))
     return source;
   std::vector<NamedSource> sources{{std::string(kFolderSolution), file}};

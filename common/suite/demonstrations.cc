@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "common/base/random.h"
+#include "common/base/utf8.h"
 #include "common/model/runs/run.h"
 #include "common/model/runs/validation.h"
 
@@ -44,7 +45,8 @@ Result<Demonstration> ReadDemonstration(std::string_view line) {
 
 bool HoldsConversations(std::string_view head) {
   if (head.starts_with("PAR1")) return true;
-  head.remove_prefix(std::min(head.find_first_not_of(" \t\r\n\xef\xbb\xbf"), head.size()));
+  head = WithoutByteOrderMark(head);
+  head.remove_prefix(std::min(head.find_first_not_of(" \t\r\n"), head.size()));
   const auto first = nlohmann::json::parse(head.substr(0, head.find('\n')), nullptr, false);
   if (!first.is_object() || first.contains("candidates")) return false;
   // The engine's conversation_formats.py reads these formats.
@@ -65,7 +67,7 @@ Result<std::vector<std::string>> AddDemonstrations(std::string_view text, std::s
   std::set<TaskId> shown;
   size_t skipped = 0;
   std::string first_skipped;
-  if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);  // a byte order mark
+  text = WithoutByteOrderMark(text);
   for (size_t number = 1; !text.empty(); ++number) {
     const std::string_view line = text.substr(0, text.find('\n'));
     text.remove_prefix(std::min(line.size() + 1, text.size()));

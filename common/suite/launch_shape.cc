@@ -81,6 +81,12 @@ std::optional<Outcome> SetShared(const std::string& where, int64_t dynamic,
   return std::nullopt;
 }
 
+Outcome OfLaunchShape(Outcome failure) {
+  if (auto* rejected = std::get_if<Rejected>(&failure)) rejected->cause = Cause::kLaunchShape;
+  if (auto* error = std::get_if<ResourceError>(&failure)) error->cause = Cause::kLaunchShape;
+  return failure;
+}
+
 }  // namespace
 
 bool IsEmptyGrid(const LaunchShape& shape) { return std::ranges::count(shape.grid, 0) > 0; }
@@ -89,10 +95,14 @@ std::optional<Outcome> SetLaunchShape(std::string_view prefix, const LaunchShape
                                       const KernelInfo& kernel, const DeviceFacts& device,
                                       ResolvedLaunch& launch) {
   const auto field = [&](const char* name) { return fmt::format("{}{}: ", prefix, name); };
-  if (auto failure = SetBlock(field("block"), shape, kernel, device, launch)) return failure;
-  if (auto failure = SetAxes(field("grid"), shape.grid, kMaxGrid, launch.grid)) return failure;
+  if (auto failure = SetBlock(field("block"), shape, kernel, device, launch))
+    return OfLaunchShape(*failure);
+  if (auto failure = SetAxes(field("grid"), shape.grid, kMaxGrid, launch.grid))
+    return OfLaunchShape(*failure);
   if (auto failure = SetCluster(field("cluster"), shape, device, launch)) return failure;
-  return SetShared(field("shared"), shape.shared_bytes, kernel, device, launch);
+  if (auto failure = SetShared(field("shared"), shape.shared_bytes, kernel, device, launch))
+    return OfLaunchShape(*failure);
+  return std::nullopt;
 }
 
 }  // namespace warpsmith

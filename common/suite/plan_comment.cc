@@ -9,19 +9,10 @@
 namespace warpsmith {
 namespace {
 
-constexpr std::string_view kPlanMarker = "warpsmith";
-
 // Inside an expression, each of these characters is replaced by the control character below it,
 // which means nothing to YAML. The lengths stay equal, so problems keep their lines and columns.
 constexpr std::string_view kYamlIndicators = "?:,!";
 constexpr std::string_view kIndicatorMasks = "\x1c\x1d\x1e\x1f";
-
-// Returns the position after the literal whose opening quote is at `at`.
-size_t SkipLiteral(std::string_view text, size_t at) {
-  const char quote = text[at++];
-  while (at < text.size() && text[at] != quote && text[at] != '\n') at += text[at] == '\\' ? 2 : 1;
-  return std::min(at + 1, text.size());
-}
 
 // Blanks the leading `*` of every line after the first, if all lines that are not blank have one.
 void BlankLeadingStars(std::string& body) {
@@ -72,31 +63,6 @@ void Unmask(YamlNode& node) {
 }
 
 }  // namespace
-
-Result<PlanComment> FindLaunchPlanComment(std::string_view source) {
-  for (size_t at = 0; at < source.size();) {
-    if (source.substr(at).starts_with("//")) {
-      at = source.find('\n', at);
-    } else if (source[at] == '"' || source[at] == '\'') {
-      at = SkipLiteral(source, at);
-    } else if (!source.substr(at).starts_with("/*")) {
-      ++at;
-    } else {
-      const size_t end = source.find("*/", at + 2);
-      if (end == std::string_view::npos)
-        return Fail(ErrorCode::kInvalidInput, "a block comment never ends: write `*/` after it");
-      const size_t word = source.find_first_not_of(" \t\r\n*", at + 2);
-      const size_t begin = word + kPlanMarker.size();
-      if (source.substr(word).starts_with(kPlanMarker))
-        return PlanComment{source.substr(begin, end - begin),
-                           1 + static_cast<int>(std::ranges::count(source.substr(0, begin), '\n'))};
-      at = end + 2;
-    }
-  }
-  return Fail(ErrorCode::kInvalidInput,
-              "no launch plan: begin the source with a comment `/* warpsmith` that holds "
-              "`launches:` in YAML and ends with `*/`");
-}
 
 std::optional<YamlNode> ParsePlanYaml(std::string_view body, YamlProblems* problems) {
   if (const size_t at = body.find_first_of(kIndicatorMasks); at != std::string_view::npos) {

@@ -6,6 +6,8 @@
 #include <set>
 #include <utility>
 
+#include "common/base/utf8.h"
+#include "common/model/candidates/candidate.h"
 #include "common/suite/compiler_options.h"
 #include "common/suite/expression.h"
 #include "common/suite/library_step.h"
@@ -14,8 +16,6 @@
 
 namespace warpsmith {
 namespace {
-
-constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
 
 void ReadLet(const YamlNode& node, Plan* plan, YamlProblems* problems) {
   if (!node.is_map()) {
@@ -201,7 +201,7 @@ std::string Describe(const YamlProblems& problems, int first_line) {
 }  // namespace
 
 Result<std::string> AdmitCandidate(std::string_view text) {
-  if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
+  text = WithoutByteOrderMark(text);
   if (text.size() > kMaxCandidateBytes)
     return Fail(ErrorCode::kInvalidInput,
                 fmt::format("the source has {} bytes; at most {} are allowed", text.size(),
@@ -211,7 +211,7 @@ Result<std::string> AdmitCandidate(std::string_view text) {
                 "the source is empty: write kernels and their launch plan");
   if (const auto nul = text.find('\0'); nul != std::string_view::npos)
     return Fail(ErrorCode::kInvalidInput,
-                fmt::format("line {}: a NUL byte; remove it",
+                fmt::format("line {}: a NUL byte; remove it, or save the file as UTF-8",
                             1 + std::count(text.begin(), text.begin() + nul, '\n')));
   return std::string(text);
 }

@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 #include <vector>
 
+#include "common/model/candidates/file_sections.h"
 #include "common/suite/text_file.h"
 
 namespace warpsmith {
@@ -18,8 +19,7 @@ constexpr std::array kKnownLanguages = {"triton",   "python", "pytorch", "cuda",
                                         "cuda_cpp", "cublas", "cudnn",   "cutlass"};
 
 // The arguments are the statement that defines `_entry`, and the body of `forward`.
-constexpr std::string_view kSolutionModule = R"(# file: warpsmith_entry.py
-import importlib
+constexpr std::string_view kSolutionModule = R"(import importlib
 import torch
 from torch.utils.cpp_extension import load
 
@@ -93,7 +93,7 @@ Result<std::string> CandidateOfSolution(const nlohmann::json& solution,
           "}}",
           function);
     has_entry = has_entry || path == file;
-    text += fmt::format("{} file: {}\n{}\n", path.ends_with(".py") ? "#" : "//", path, content);
+    text += JoinedFile(path, content + "\n");
   }
   if (!has_entry || function.empty())
     return Fail(ErrorCode::kInvalidInput,
@@ -109,8 +109,8 @@ Result<std::string> CandidateOfSolution(const nlohmann::json& solution,
                                           python(units), python(NvccOptionsOf(spec, uses_tvm_ffi)));
   const std::string body(spec.value("destination_passing_style", true) ? kPassingOutputs
                                                                        : kReturningOutputs);
-  return text + fmt::format(kSolutionModule,
-                            fmt::format("_entry = getattr({}, {})", owner, python(function)), body);
+  const std::string statement = fmt::format("_entry = getattr({}, {})", owner, python(function));
+  return text + JoinedFile("warpsmith_entry.py", fmt::format(kSolutionModule, statement, body));
 }
 
 }  // namespace

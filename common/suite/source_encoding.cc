@@ -1,16 +1,31 @@
 #include "common/suite/source_encoding.h"
 
+#include <iconv.h>
+
+#include <cstdint>
+
+#include "common/base/utf8.h"
+
 namespace warpsmith {
 
 Result<std::string> DecodeSource(std::string_view bytes) {
-  // Without a mark, one of the two bytes of each ASCII character is zero.
-  const auto has_zero_at = [&](size_t at) { return at < bytes.size() && bytes[at] == '\0'; };
-  if (bytes.starts_with("\xff\xfe") || bytes.starts_with("\xfe\xff") ||
-      (has_zero_at(0) && has_zero_at(2)) || (has_zero_at(1) && has_zero_at(3)) ||
-      (has_zero_at(0) && has_zero_at(1)))
-    return Fail(ErrorCode::kInvalidInput,
-                "the file is encoded as UTF-16 or UTF-32; save it as UTF-8");
-  if (bytes.starts_with("\xef\xbb\xbf")) bytes.remove_prefix(3);
+  std::string decoded;
+  if (bytes.starts_with("\xff\xfe") || bytes.starts_with("\xfe\xff")) {
+    decoded.resize(2 * bytes.size());
+    char *from = const_cast<char*>(bytes.data()), *to = decoded.data();
+    size_t unread = bytes.size(), room = decoded.size();
+    if (iconv_t converter = iconv_open("UTF-8", "UTF-16");
+        reinterpret_cast<intptr_t>(converter) != -1) {
+      iconv(converter, &from, &unread, &to, &room);
+      iconv_close(converter);
+    }
+    if (unread > 0)
+      return Fail(ErrorCode::kInvalidInput, "the file is marked as UTF-16, but byte " +
+                                                std::to_string(bytes.size() - unread + 1) +
+                                                " cannot be decoded; save it as UTF-8");
+    bytes = {decoded.data(), decoded.size() - room};
+  }
+  bytes = WithoutByteOrderMark(bytes);
   std::string text;
   text.reserve(bytes.size());
   for (size_t at = 0; at < bytes.size(); ++at)

@@ -1,4 +1,4 @@
-// Gives a source file the same text, whichever editor saved it. Pure.
+// Gives a user's file the same text, whichever editor saved it. Pure.
 #pragma once
 
 #include <string>
@@ -8,8 +8,9 @@
 
 namespace warpsmith {
 
-// Returns the text without a byte order mark, and with a line feed at the end of each line. The
-// result is kInvalidInput for UTF-16 and UTF-32, which neither Python nor a compiler reads.
+// Returns the text as UTF-8, without a byte order mark, and with a line feed at the end of each
+// line. A file is UTF-8 unless its byte order mark declares UTF-16. Bytes that are not valid UTF-8
+// stay as they are, because comments often have them. Invalid UTF-16 is kInvalidInput.
 [[nodiscard]] Result<std::string> DecodeSource(std::string_view bytes);
 
 }  // namespace warpsmith

@@ -14,10 +14,15 @@ TEST(DecodeSource, DropsTheMarkAndUnifiesLineEnds) {
   EXPECT_EQ(DecodeSource("").value(), "");
 }
 
-TEST(DecodeSource, NamesUtf16WithAndWithoutAMark) {
-  for (const auto saved :
-       {"\xff\xfei\0m\0"sv, "\xfe\xff\0i\0m"sv, "i\0m\0"sv, "\0i\0m"sv, "\0\0\xfe\xff\0\0\0i"sv})
-    EXPECT_THAT(DecodeSource(saved).error().message, testing::HasSubstr("UTF-16"));
+TEST(DecodeSource, FollowsAMarkOfUtf16AndKeepsOtherBytes) {
+  EXPECT_EQ(DecodeSource("\xff\xfe\xe9\0\r\0\n\0\x3d\xd8\0\xde"sv).value(), "é\n\U0001F600");
+  EXPECT_EQ(DecodeSource("\xfe\xff\0\xe9\0\r"sv).value(), "é\n");
+  EXPECT_EQ(DecodeSource("// caf\xe9\n").value(), "// caf\xe9\n");
+}
+
+TEST(DecodeSource, NamesTheByteAtWhichUtf16IsDamaged) {
+  for (const auto saved : {"\xff\xfei\0m"sv, "\xff\xfei\0\x3d\xd8m\0"sv})
+    EXPECT_THAT(DecodeSource(saved).error().message, testing::HasSubstr("UTF-16, but byte 5"));
 }
 
 }  // namespace

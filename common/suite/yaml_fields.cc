@@ -8,6 +8,7 @@
 
 #include "common/base/edit_distance.h"
 #include "common/base/parse.h"
+#include "common/base/utf8.h"
 #include "common/suite/expression.h"
 #include "common/suite/yaml_text.h"
 
@@ -28,14 +29,10 @@ const char* KindName(const YamlNode& node) {
 
 std::string Shown(std::string_view text) {
   constexpr size_t kMost = 60;
-  size_t end = std::min(text.size(), kMost);
-  // Not in the middle of a character of UTF-8.
-  while (end < text.size() && end > 0 && (static_cast<unsigned char>(text[end]) & 0xc0) == 0x80)
-    --end;
-  std::string shown = RevealInvisibleSpaces(text.substr(0, end));
+  std::string shown = RevealInvisibleSpaces(Utf8Prefix(text, kMost));
   for (char& c : shown)
     if (static_cast<unsigned char>(c) < 32 || c == 127) c = ' ';
-  return shown + (text.size() > end ? "..." : "");
+  return shown + (text.size() > kMost ? "..." : "");
 }
 
 std::optional<std::string_view> Nearest(std::string_view word,

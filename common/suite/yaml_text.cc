@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdint>
 
 namespace warpsmith {
 namespace {
@@ -34,36 +33,6 @@ const InvisibleSpace* LeadingInvisibleSpace(std::string_view text) {
   for (const InvisibleSpace& space : kInvisibleSpaces)
     if (text.starts_with(space.bytes)) return &space;
   return nullptr;
-}
-
-void AppendUtf8(uint32_t code_point, std::string& text) {
-  constexpr std::array<uint32_t, 4> kLeadBits{0x00, 0xc0, 0xe0, 0xf0};
-  size_t trailing = 0;
-  for (const uint32_t bound : {0x80U, 0x800U, 0x10000U}) trailing += code_point >= bound ? 1 : 0;
-  text += static_cast<char>(kLeadBits.at(trailing) | (code_point >> (6 * trailing)));
-  while (trailing-- > 0) text += static_cast<char>(0x80 | ((code_point >> (6 * trailing)) & 0x3f));
-}
-
-// `bytes` begins with a byte-order mark.
-std::string Utf8OfUtf16(std::string_view bytes) {
-  const size_t high_byte = bytes[0] == '\xfe' ? 0 : 1;
-  const auto unit = [&](size_t at) -> uint32_t {
-    if (at + 1 >= bytes.size()) return 0xfffd;
-    return static_cast<unsigned char>(bytes[at + high_byte]) * 256U +
-           static_cast<unsigned char>(bytes[at + 1 - high_byte]);
-  };
-  std::string text;
-  for (size_t at = 0; at < bytes.size(); at += 2) {
-    uint32_t code_point = unit(at);
-    if ((code_point & 0xfc00) == 0xd800 && (unit(at + 2) & 0xfc00) == 0xdc00) {
-      at += 2;
-      code_point = 0x10000 + ((code_point & 0x3ff) << 10) + (unit(at) & 0x3ff);
-    } else if ((code_point & 0xf800) == 0xd800) {
-      code_point = 0xfffd;
-    }
-    AppendUtf8(code_point, text);
-  }
-  return text;
 }
 
 bool IsOneOfChars(char c, std::string_view chars) {
@@ -128,19 +97,6 @@ std::optional<YamlProblem> PastingMistakeOfLine(std::string_view syntax, int lin
 }
 
 }  // namespace
-
-std::string NormalizeYamlText(std::string_view bytes) {
-  const bool is_utf16 = bytes.starts_with("\xff\xfe") || bytes.starts_with("\xfe\xff");
-  const std::string decoded = is_utf16 ? Utf8OfUtf16(bytes) : "";
-  if (is_utf16) bytes = decoded;
-  constexpr std::string_view kByteOrderMark = "\ufeff";
-  while (bytes.starts_with(kByteOrderMark)) bytes.remove_prefix(kByteOrderMark.size());
-  std::string text;
-  text.reserve(bytes.size());
-  for (size_t i = 0; i < bytes.size(); ++i)
-    if (!bytes.substr(i).starts_with("\r\n")) text += bytes[i] == '\r' ? '\n' : bytes[i];
-  return text;
-}
 
 std::optional<YamlProblem> FindPastingMistake(std::string_view text) {
   const size_t first = text.find_first_not_of(" \t\n");

@@ -12,6 +12,7 @@
 #include <streambuf>
 #include <tuple>
 
+#include "common/suite/source_encoding.h"
 #include "common/suite/yaml_anchors.h"
 #include "common/suite/yaml_text.h"
 
@@ -208,8 +209,12 @@ std::optional<YamlNode> ParseYaml(std::string_view text, const YamlLimits& limit
                   fmt::format("{} bytes; at most {} are allowed", text.size(), limits.max_bytes));
     return std::nullopt;
   }
-  const std::string normalized = limits.strict ? std::string(text) : NormalizeYamlText(text);
-  text = normalized;
+  const Result<std::string> decoded = limits.strict ? std::string(text) : DecodeSource(text);
+  if (!decoded) {
+    problems->Add(YamlPlace{}, decoded.error().message);
+    return std::nullopt;
+  }
+  text = *decoded;
   if (const auto nul = text.find('\0'); nul != std::string_view::npos) {
     const int line = static_cast<int>(std::count(text.begin(), text.begin() + nul, '\n')) + 1;
     problems->Add(YamlPlace{line, 1}, "a NUL byte; write plain text in UTF-8");

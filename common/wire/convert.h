@@ -19,6 +19,7 @@
 #include "common/base/clock.h"
 #include "common/base/ids.h"
 #include "common/wire/budget.h"
+#include "common/wire/stored_causes.h"
 #include "schema/record.h"
 
 namespace warpsmith {

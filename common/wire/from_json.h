@@ -10,6 +10,7 @@
 
 #include "common/base/result.h"
 #include "common/wire/json.h"
+#include "common/wire/stored_causes.h"
 
 namespace warpsmith {
 
@@ -103,6 +104,7 @@ Status FromJson(const Json& json, T& record) {
   if (!json.is_object()) return Misread(std::string("no ") + RecordOf<T>::kName);
   Status read;
   RecordOf<T>::ForEach(record, MemberReader{&json, &read});
+  ReadStoredCause(record);
   return read;
 }
 template <typename... Known>

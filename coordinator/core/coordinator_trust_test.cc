@@ -164,6 +164,7 @@ TEST_F(TrustTest, ALanguageModelIsNotSampledBeforeItsLearnerHasPublishedIt) {
   const RunId run = Submit(spec);
   EXPECT_TRUE(Heard<AssignJob>(kAnna).empty());
   EXPECT_EQ(StatusOf(run).problem, "waits for the learner to load the model");
+  EXPECT_EQ(StatusOf(run).waits.at(0).reason, WaitReason::kModelLoading);
   LearnerSays("lena", WeightsAnnouncement(Weights(run, {1, 0})));
   const AssignJob job = Heard<AssignJob>(kAnna).at(0);
   EXPECT_EQ(std::get<EpisodeJob>(job.body).min_version, (PolicyVersion{1, 0}));

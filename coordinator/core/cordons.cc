@@ -71,10 +71,11 @@ std::optional<CordonChanged> Cordons::Judged(const std::string& what, TimePoint 
 }
 
 std::optional<CordonChanged> Cordons::Close(const std::string& what, const std::string& why,
-                                            int64_t wall_ms) {
+                                            int64_t wall_ms, bool gpu_fault) {
   if (const CordonChanged* cordon = Find(what); cordon != nullptr && cordon->by_hand)
     return std::nullopt;
-  const CordonChanged cordon{.what = what, .by_hand = true, .why = why, .since_ms = wall_ms};
+  const CordonChanged cordon{
+      .what = what, .by_hand = true, .why = why, .since_ms = wall_ms, .gpu_fault = gpu_fault};
   closed_[what] = {cordon, {}, {}};
   return cordon;
 }

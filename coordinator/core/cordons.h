@@ -19,9 +19,6 @@
 
 namespace warpsmith {
 
-// The reason of a cordon starts with this text if the GPU itself has reported a fault.
-constexpr const char* kGpuFaultPrefix = "GPU fault: ";
-
 struct CordonRule {
   Duration window = std::chrono::minutes(10);
   int least = 4;       // losses in the window, and ... 0: no device is cordoned but by hand
@@ -45,7 +42,7 @@ class Cordons {
 
   // By hand. Nothing: it is so already.
   std::optional<CordonChanged> Close(const std::string& what, const std::string& why,
-                                     int64_t wall_ms);
+                                     int64_t wall_ms, bool gpu_fault = false);
   std::optional<CordonChanged> Lift(const std::string& what);
 
   // Those of devices that are gone.

@@ -100,8 +100,8 @@ std::vector<WorkerStatus> FleetControl::LostWorkers(TimePoint now) const {
 void FleetControl::CordonFaultyGpus(TimePoint now, const Worker& worker) {
   for (const auto& [device, gpu] : worker.gpus) {
     if (gpu.fault.empty()) continue;
-    auto cordon =
-        cordons_.Close(worker.DeviceKey(device), kGpuFaultPrefix + gpu.fault, state_.WallMs(now));
+    auto cordon = cordons_.Close(worker.DeviceKey(device), "GPU fault: " + gpu.fault,
+                                 state_.WallMs(now), /*gpu_fault=*/true);
     if (cordon)
       outbox_.Warn("gpu_faulty", {{"node", worker.node()}, {"gpu", gpu.uuid}, {"why", gpu.fault}});
     Cordoned(std::move(cordon));

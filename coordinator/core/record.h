@@ -189,6 +189,7 @@ struct CordonChanged {
   bool by_hand = false;
   std::string why;
   int64_t since_ms = 0;
+  bool gpu_fault = false;  // The GPU itself has reported a fault. `by_hand` is then set too.
   bool operator==(const CordonChanged&) const = default;
 };
 // The evaluation jobs of a scope use one device model (device_model_pins.h).

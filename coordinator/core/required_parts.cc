@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "common/model/candidates/triton_source.h"
+#include "common/model/candidates/candidate.h"
 #include "common/model/devices/worker_parts.h"
 
 namespace warpsmith {

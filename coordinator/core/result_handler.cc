@@ -151,7 +151,7 @@ void ResultHandler::Take(TimePoint now, Worker& worker, EvaluationResult& messag
   };
   if (const auto* trouble = std::get_if<Infrastructure>(&message.evaluation.outcome);
       trouble != nullptr && WhyBadTask(message.evaluation.outcome).empty() && !trouble->provoked &&
-      !IsUnsupportedCode(*trouble) && !IsMissingPart(*trouble)) {
+      !IsPermanent(trouble->kind)) {
     // Nobody's fault, so it is tried again elsewhere: the attempt has failed once nothing else of
     // it is to come.
     if (!holds) return;

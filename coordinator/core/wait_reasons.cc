@@ -259,7 +259,7 @@ std::vector<Wait> WaitReasons::WaitsOf(TimePoint now, const TrainingRun& run) co
   if (!run.trains_on_conversations() || run.validation.running() != nullptr) AddFleet(run, waits);
   if (run.learns() && !state_.learner.alive(now)) waits.push_back(ForLearner(state_.settings));
   if (waits.empty() && run.awaits_first_weights())
-    waits.push_back({WaitReason::kLearner, "waits for the learner to load the model", ""});
+    waits.push_back({WaitReason::kModelLoading, "waits for the learner to load the model", ""});
   std::set<std::string_view> models;
   for (const JobId id : state_.jobs.ReadyOf(run.id()))
     if (const Job& job = *state_.jobs.Find(id); models.insert(job.model).second)

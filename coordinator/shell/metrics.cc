@@ -64,7 +64,7 @@ void TellFaultyGpus(const Coordinator& core, MetricSheet& sheet) {
   for (const auto& [id, worker] : core.workers().all())
     for (const auto& [device, gpu] : worker.gpus)
       if (const CordonChanged* cordon = core.cordons().Find(gpu.uuid);
-          !gpu.fault.empty() || (cordon != nullptr && cordon->why.starts_with(kGpuFaultPrefix)))
+          !gpu.fault.empty() || (cordon != nullptr && cordon->gpu_fault))
         sheet.Add("warpsmith_gpu_faulty", 1, {{"node", worker.node()}, {"gpu", gpu.uuid}});
 }
 

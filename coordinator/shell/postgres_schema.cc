@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "coordinator/shell/postgres_dialect.h"
+#include "coordinator/shell/postgres_tables.h"
 #include "coordinator/shell/sqlite_schema.h"
 #include "coordinator/shell/store_identity.h"
 
@@ -11,6 +11,9 @@ namespace {
 
 constexpr int64_t kLeaderLockClass = 0x57534d31;  // "WSM1"
 constexpr int64_t kStandbyLockClass = kLeaderLockClass + 1;
+
+static_assert(kFirstPostgresFormat + kPostgresMigrations.size() == kSchemaVersion,
+              "each format needs a migration in postgres_tables.h");
 
 // This trigger keeps the count that PostgresDatabase::UsedBytes reads.
 constexpr const char* kFreedBytesTrigger = R"sql(
@@ -22,6 +25,13 @@ END $$;
 CREATE TRIGGER {0}_freed AFTER DELETE ON {0} REFERENCING OLD TABLE AS freed
   FOR EACH STATEMENT EXECUTE FUNCTION {0}_freed();
 )sql";
+
+Status MigratePostgresTables(Database& db, int64_t format) {
+  for (; format < kSchemaVersion; ++format)
+    RETURN_IF_ERROR(
+        db.Execute(kPostgresMigrations.at(static_cast<size_t>(format - kFirstPostgresFormat))));
+  return {};
+}
 
 }  // namespace
 
@@ -74,7 +84,8 @@ Result<std::optional<int64_t>> PostgresFormat(Database& db) {
 }
 
 Status CreatePostgresTables(Database& db) {
-  for (const char* sql : kAllTables) RETURN_IF_ERROR(db.Execute(PostgresSchema(sql)));
+  RETURN_IF_ERROR(db.Execute(kPostgresTables));
+  RETURN_IF_ERROR(MigratePostgresTables(db, kFirstPostgresFormat));
   RETURN_IF_ERROR(db.Execute(fmt::format(kFreedBytesTrigger, "records", "payload") +
                              fmt::format(kFreedBytesTrigger, "blobs", "bytes")));
   return db.Run(
@@ -94,16 +105,14 @@ bool IsPostgresBookkeeping(const std::string& key) {
 Status PreparePostgresTables(Database& db) {
   ASSIGN_OR_RETURN(const auto format, PostgresFormat(db));
   if (format == kSchemaVersion) return {};
-  if (format && (*format > kSchemaVersion || *format < 1))
+  if (format && (*format > kSchemaVersion || *format < kFirstPostgresFormat))
     return Fail(ErrorCode::kCorrupt,
-                fmt::format("PostgreSQL: the store has format {}, and this release reads {} and "
-                            "earlier ones: use the release that wrote it",
-                            *format, kSchemaVersion));
+                fmt::format("PostgreSQL: the store has format {}, and this release reads {} to "
+                            "{}: use the release that wrote it",
+                            *format, kFirstPostgresFormat, kSchemaVersion));
   RETURN_IF_ERROR(db.Execute("BEGIN"));
   if (format) {
-    for (int64_t from = *format; from < kSchemaVersion; ++from)
-      for (const char* sql : kMigrations[from - 1])
-        RETURN_IF_ERROR(db.Execute(PostgresSchema(sql)));
+    RETURN_IF_ERROR(MigratePostgresTables(db, *format));
     RETURN_IF_ERROR(db.Run("UPDATE meta SET value = ? WHERE key = 'format'", kSchemaVersion));
   } else {
     RETURN_IF_ERROR(CreatePostgresTables(db));

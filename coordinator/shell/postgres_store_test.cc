@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <set>
 #include <thread>
 
 #include "coordinator/shell/postgres_dialect.h"
@@ -17,7 +18,36 @@ TEST(PostgresDialect, NumbersParametersAsSqliteDoesAndDropsHints) {
             "SELECT $2, $3, $1, $4 FROM a JOIN b USING (x) CROSS JOIN c WHERE y");
 }
 
-// tests/integration/shared_cluster/test_postgres.py starts the server, and runs these tests.
+std::set<std::string> FirstColumnOf(Database& db, const char* query) {
+  std::set<std::string> texts;
+  EXPECT_TRUE(db.Each(query, [&](const Row& row) {
+    texts.insert(row.Text(0));
+    return Status();
+  }));
+  return texts;
+}
+
+// tests/integration/shared_cluster/test_postgres.py starts the server, and runs the tests below.
+TEST(DISABLED_PostgresTables, HaveTheColumnsIndexesAndTriggersOfSqlite) {
+  const auto sqlite = Database::Open(":memory:", false).value();
+  ASSERT_TRUE(PrepareSqliteTables(*sqlite, ""));
+  const auto expected = FirstColumnOf(*sqlite, R"sql(
+    SELECT t.name || '.' || c.name || ' ' || (c."notnull" OR c.pk > 0) || ' ' || CASE c.type
+      WHEN 'REAL' THEN 'float8' WHEN 'TEXT' THEN 'bytea' WHEN 'BLOB' THEN 'bytea' ELSE 'int8' END
+    FROM sqlite_master AS t, pragma_table_info(t.name) AS c WHERE t.type = 'table'
+    UNION SELECT tbl_name || ' ' || name FROM sqlite_master
+    WHERE type IN ('index', 'trigger') AND sql IS NOT NULL)sql");
+  EXPECT_FALSE(expected.empty());
+  EXPECT_EQ(FirstColumnOf(*EmptyTestStore(), R"sql(
+    SELECT table_name || '.' || column_name || ' ' || (is_nullable = 'NO')::int || ' ' || udt_name
+    FROM information_schema.columns WHERE table_schema = current_schema()
+    UNION SELECT tablename || ' ' || indexname FROM pg_indexes
+    WHERE schemaname = current_schema() AND indexname !~ '_(pkey|key)$'
+    UNION SELECT event_object_table || ' ' || trigger_name FROM information_schema.triggers
+    WHERE trigger_schema = current_schema() AND trigger_name !~ '_freed$')sql"),
+            expected);
+}
+
 class DISABLED_PostgresLeader : public testing::Test {  // NOLINT(readability-identifier-naming)
  protected:
   struct Leader {

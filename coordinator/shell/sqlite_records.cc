@@ -8,6 +8,7 @@
 #include "common/model/runs/validation.h"
 #include "common/wire/codec.h"
 #include "common/wire/json.h"
+#include "common/wire/stored_causes.h"
 #include "coordinator/shell/sqlite_blobs.h"
 #include "coordinator/shell/sqlite_deletion.h"
 #include "coordinator/shell/sqlite_leaderboard.h"
@@ -126,12 +127,16 @@ Status Write(Database& db, const AttemptFailed& record) {
       how.ended_at_ms, how.candidate);
 }
 
+// The column `by_hand` of a cordon is 0, 1 or this.
+constexpr int64_t kByGpuFault = 2;
+
 Status Write(Database& db, const CordonChanged& record) {
   if (record.lifted) return db.Run("DELETE FROM cordons WHERE what = ?", record.what);
   return db.Run(
       "INSERT INTO cordons VALUES (?, ?, ?, ?) ON CONFLICT (what) DO UPDATE SET "
       "by_hand = ?2, why = ?3, since_ms = ?4",
-      record.what, record.by_hand, record.why, record.since_ms);
+      record.what, record.gpu_fault ? kByGpuFault : int64_t{record.by_hand}, record.why,
+      record.since_ms);
 }
 
 Status Write(Database& db, const DeviceModelPinned& record) {
@@ -336,12 +341,13 @@ Result<Snapshot> ReadAll(Database& database) {
     if (!row.Null(5)) snapshot.quotas[row.Text(0)].max_priority = static_cast<Priority>(row.Int(5));
     return {};
   }));
-  RETURN_IF_ERROR(database.Each(
-      "SELECT what, by_hand, why, since_ms FROM cordons ORDER BY what",
-      [&](const Row& row) -> Status {
-        snapshot.cordons.push_back({row.Text(0), false, row.Int(1) != 0, row.Text(2), row.Int(3)});
-        return {};
-      }));
+  RETURN_IF_ERROR(database.Each("SELECT what, by_hand, why, since_ms FROM cordons ORDER BY what",
+                                [&](const Row& row) -> Status {
+                                  snapshot.cordons.push_back(
+                                      {row.Text(0), false, row.Int(1) != 0, row.Text(2), row.Int(3),
+                                       row.Int(1) == kByGpuFault || IsStoredGpuFault(row.Text(2))});
+                                  return {};
+                                }));
   RETURN_IF_ERROR(
       database.Each("SELECT scope, model FROM model_pins", [&](const Row& row) -> Status {
         snapshot.model_pins[row.Text(0)] = row.Text(1);

@@ -141,7 +141,7 @@ class SqliteStoreTest : public testing::Test {
     Put({JobAdded{JobId(4), EvaluationPlan{"eval", "auto", body, "", 99}, AddTask()}});
     Put({AttemptFailed{JobId(4), {1, "gpu-7/worker", "H200 0", {}, "silent", 50, 1}},
          AttemptFailed{JobId(4), {.attempt = 2, .why = "sick"}}});
-    Put({CordonChanged{"gpu-7/worker", false, true, "a new fan", 60},
+    Put({CordonChanged{"gpu-7/worker", false, true, "a new fan", 60, true},
          CordonChanged{"GPU-1", false, false, "sick", 61}, CordonChanged{"GPU-1", true}});
     Put({DeviceModelPinned{"kept", "H200"}, DeviceModelPinned{"removed", "A100"},
          DeviceModelPinned{"removed", ""}});

@@ -83,7 +83,8 @@ Outcome FailureOutcome(const Nvrtc& nvrtc, const NvrtcResult& result, const std:
   if (const std::string line = LineWith(log, "uses too much"); line.starts_with("ptxas error"))
     return ResourceError{line};
   switch (result.code) {
-    case NVRTC_ERROR_OUT_OF_MEMORY: return ResourceError{"the compiler ran out of memory"};
+    case NVRTC_ERROR_OUT_OF_MEMORY:
+      return ResourceError{"the compiler ran out of memory", Cause::kCompiler};
     case NVRTC_ERROR_INVALID_OPTION:
     case NVRTC_ERROR_BUILTIN_OPERATION_FAILURE:
     case NVRTC_ERROR_PROGRAM_CREATION_FAILURE:

@@ -284,7 +284,7 @@ CompileError ExplainFailure(std::string_view log, std::string_view text,
       problems += fmt::format("{}launch plan: {}", problems.empty() ? "" : "\n", *problem);
   if (problems.empty())
     problems = "launch plan: " + first_of_ours.substr(first_of_ours.find("error"));
-  return {problems};
+  return {problems, Cause::kPlanKernel};
 }
 
 }  // namespace warpsmith

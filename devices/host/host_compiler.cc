@@ -363,7 +363,8 @@ std::variant<std::string, Outcome> LinkExecutable(const Tools& tools,
   if (linked.failure) return *linked.failure;
   if (!linked.ok) return Outcome(CompileError{PublicCompilerLog(linked.log, tools.options.share)});
   auto executable = ReadFile(folder / "executable", kMaxExecutableBytes);
-  if (!executable) return Outcome(ResourceError{"the compiled candidate is too large"});
+  if (!executable)
+    return Outcome(ResourceError{"the compiled candidate is too large", Cause::kCompiler});
 
   return std::move(*executable);
 }
@@ -383,7 +384,8 @@ std::variant<InstrumentedBuild, Outcome> BuildInstrumented(const Tools& tools,
   if (!compiled.ok)
     return Outcome(CompileError{PublicCompilerLog(compiled.log, tools.options.share)});
   const auto bytes = ReadFile(folder / "unit.o", kMaxExecutableBytes);
-  if (!bytes) return Outcome(ResourceError{"the compiled candidate is too large"});
+  if (!bytes)
+    return Outcome(ResourceError{"the compiled candidate is too large", Cause::kCompiler});
   const auto object = ReadObject(*bytes);
   if (!object) return Outcome(Rejected{object.error().message});
   // The source can tell the compilations apart, so this object needs the same checks.
@@ -444,7 +446,7 @@ CompileResult CompileInFolder(const Tools& tools, const std::filesystem::path& f
   }
 
   const auto bytes = ReadFile(folder / "unit.o", kMaxExecutableBytes);
-  if (!bytes) return ResourceError{"the compiled candidate is too large"};
+  if (!bytes) return ResourceError{"the compiled candidate is too large", Cause::kCompiler};
   const auto object = ReadObject(*bytes);
   // What g++ makes of plain device code can be read: only a text's own doing makes another object.
   if (!object) return Rejected{object.error().message};

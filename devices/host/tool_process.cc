@@ -40,10 +40,10 @@ ToolResult RunTool(std::vector<std::string> argv, const std::filesystem::path& f
   const bool killed =
       exit->signal != 0 || result.log.find("signal terminated program") != std::string::npos;
   if (!result.ok && memory)
-    result.failure = ResourceError{"the compiler ran out of memory"};
+    result.failure = ResourceError{"the compiler ran out of memory", Cause::kCompiler};
   else if (killed)
-    result.failure =
-        ResourceError{"the compiler was stopped: it needed too much time, memory or disk"};
+    result.failure = ResourceError{
+        "the compiler was stopped: it needed too much time, memory or disk", Cause::kCompiler};
   return result;
 }
 

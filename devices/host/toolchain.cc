@@ -1,9 +1,7 @@
 #include "devices/host/toolchain.h"
 
 #include <dlfcn.h>
-#include <fcntl.h>
 #include <sys/auxv.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -13,9 +11,7 @@
 #include <set>
 #include <string_view>
 
-#include "common/base/unique_fd.h"
-#include "common/runtime/files.h"
-#include "common/runtime/subprocess.h"
+#include "common/runtime/run_to_end.h"
 
 namespace warpsmith {
 namespace {
@@ -47,17 +43,9 @@ bool IsCompilerCache(const fs::path& program) {
 // "12.2.0"; empty where there is no g++ that says so.
 std::string GxxVersion() {
   const std::string gxx = Toolchain().gxx;
-  int ends[2];
-  if (gxx.empty() || pipe2(ends, O_CLOEXEC) != 0) return "";
-  const UniqueFd out(ends[0]);
-  UniqueFd in(ends[1]);
-  auto started = Subprocess::Start({.argv = {gxx, "-dumpfullversion"}, .fds = {{1, in.get()}}});
-  in.Reset();
-  char said[64];
-  if (!started || !started->Wait(std::chrono::seconds(10))) return "";
-  const ssize_t size = read(out.get(), said, sizeof said);
-  const std::string_view text(said, size > 0 ? static_cast<size_t>(size) : 0);
-  return std::string(text.substr(0, text.find('\n')));
+  const auto child = RunToEnd({.argv = {gxx, "-dumpfullversion"}},
+                              {.capture = {1}, .limit = std::chrono::seconds(10)});
+  return child ? child->captured.at(1).substr(0, child->captured.at(1).find('\n')) : "";
 }
 
 }  // namespace
@@ -76,15 +64,13 @@ std::string FindProgram(std::initializer_list<const char*> names) {
 }
 
 std::vector<fs::path> FilesOf(const Toolchain& toolchain, const std::vector<fs::path>& others) {
-  const UniqueFd output(memfd_create("listing", MFD_CLOEXEC));  // a full disk is told elsewhere
   SubprocessOptions options;
   options.argv = {"/bin/sh", "-c", kListing, "sh", LoaderPath(), toolchain.gxx, toolchain.linker};
   for (const fs::path& other : others) options.argv.push_back(other.string());
-  options.fds = {{STDOUT_FILENO, output.get()}};
   options.stderr_path = "/dev/null";
-  auto listing = Subprocess::Start(options);
-  if (!listing || !listing->Wait(std::chrono::seconds(20))) return {};
-  const std::string text = ReadFile("/proc/self/fd/" + std::to_string(output.get())).value_or("");
+  const auto listing = RunToEnd(options, {.capture = {1}, .limit = std::chrono::seconds(20)});
+  if (!listing) return {};
+  const std::string& text = listing->captured.at(1);
   std::set<fs::path> files = {"/etc/ld.so.cache"};
   // "/usr/bin/g++" · "  libc.so.6 => /lib/libc.so.6 (0x7f...)"
   for (size_t at = 0; at < text.size();) {
@@ -110,8 +96,7 @@ bool TakesPlugin(const std::string& gxx, const std::filesystem::path& plugin, bo
       gxx,        "-fplugin=" + plugin.string(), "-c", "-fsyntax-only", "-nostdinc", "-x", "c++",
       "/dev/null"};
   options.stdout_path = options.stderr_path = "/dev/null";
-  auto started = Subprocess::Start(options);
-  const auto exit = started ? started->Wait(std::chrono::seconds(10)) : std::nullopt;
+  const auto exit = RunToEnd(options, {.limit = std::chrono::seconds(10)});
   return found->second = exit && exit->signal == 0 && exit->status == 0;
 }
 

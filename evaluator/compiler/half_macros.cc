@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "evaluator/source/lexer.h"
+#include "common/model/candidates/lexer.h"
 
 namespace warpsmith {
 

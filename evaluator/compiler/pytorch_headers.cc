@@ -15,8 +15,8 @@
 #include "common/runtime/install.h"
 #include "common/runtime/log.h"
 #include "common/runtime/python_command.h"
+#include "common/runtime/run_to_end.h"
 #include "common/runtime/sha256.h"
-#include "common/runtime/subprocess.h"
 #include "devices/host/toolchain.h"
 
 namespace warpsmith {
@@ -96,17 +96,11 @@ Words Joined(Words first, const Words& second) {
 
 // Returns the lines of a command's output and errors. Fails with kMissing if the command fails.
 Result<Words> OutputLines(Words argv, const std::atomic<bool>& stop) {
-  ASSIGN_OR_RETURN(const TempDirectory scratch, TempDirectory::Make("warpsmith-headers-"));
-  const fs::path out = scratch.path() / "out", errors = scratch.path() / "errors";
-  ASSIGN_OR_RETURN(Subprocess process, Subprocess::Start({.argv = std::move(argv),
-                                                          .env = {{"LC_ALL", "C"}},
-                                                          .stdout_path = out,
-                                                          .stderr_path = errors}));
-  std::optional<ExitReport> exit;
-  while (!(exit = process.Wait(kStopPoll)))
-    if (stop) return Fail(ErrorCode::kUnavailable, "the evaluator stops");
-  const std::string text = ReadFile(out).value_or("") + ReadFile(errors).value_or("");
-  if (exit->status != 0) return Fail(ErrorCode::kMissing, text.substr(0, 1000));
+  ASSIGN_OR_RETURN(const EndedChild child,
+                   RunToEnd({.argv = std::move(argv), .env = {{"LC_ALL", "C"}}},
+                            {.capture = {1, 2}, .stop = [&] { return stop.load(); }}));
+  const std::string text = child.captured.at(1) + child.captured.at(2);
+  if (child.status != 0) return Fail(ErrorCode::kMissing, text.substr(0, 1000));
   return LinesOf(text);
 }
 

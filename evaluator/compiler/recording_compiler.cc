@@ -12,7 +12,7 @@
 #include <utility>
 
 #include "common/base/parse.h"
-#include "common/model/outcomes/only_for_gpu.h"
+#include "common/model/candidates/candidate.h"
 #include "common/model/outcomes/unsupported.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
@@ -26,7 +26,6 @@
 #include "evaluator/compiler/split_failure.h"
 #include "evaluator/recorder/toolchain/host_part.h"
 #include "evaluator/source/device_source.h"
-#include "evaluator/source/form.h"
 #include "evaluator/source/host_fragments.h"
 #include "evaluator/source/host_source.h"
 #include "evaluator/source/messages.h"
@@ -45,8 +44,9 @@ const CompileError* CompileErrorIn(const CompileResult& result) {
 }
 
 Outcome CompilesOnlyForAGpu(const CompileError& error) {
-  return UnsupportedOnHost(std::string(kCompilesOnlyForAGpu) + "\n" +
-                           error.log.substr(0, kMaxUnsupportedLogBytes));
+  return UnsupportedOnHost(
+      "code that NVRTC compiles and g++ does not\n" + error.log.substr(0, kMaxUnsupportedLogBytes),
+      Cause::kCompilesOnlyForGpu);
 }
 
 std::set<std::string, std::less<>> ListHeaders(const std::filesystem::path& folder) {
@@ -246,7 +246,7 @@ class RecordingCompiler::Job {
     if (!result.ok) return StandinFailure(result.log);
 
     auto bytes = ReadFile(folder / "host.o", kMaxHostCodeBytes);
-    if (!bytes) return ResourceError{"the compiled host code is too large"};
+    if (!bytes) return ResourceError{"the compiled host code is too large", Cause::kCompiler};
     auto kernels = FindKernels(*bytes);
     if (!kernels) return Rejected{kernels.error().message};
     objects_.push_back({std::move(*bytes), std::move(*kernels), kernels_.size()});
@@ -359,7 +359,7 @@ class RecordingCompiler::Job {
     if (result.failure) return result.failure;
     if (!result.ok) return ExplainLinkFailure(result.log, program_);
     auto linked = ReadFile(folder / "linked", kMaxHostCodeBytes);
-    if (!linked) return ResourceError{"the compiled host code is too large"};
+    if (!linked) return ResourceError{"the compiled host code is too large", Cause::kCompiler};
     compiled_.host_code = std::move(*linked);
     return std::nullopt;
   }

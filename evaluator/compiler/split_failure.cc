@@ -96,7 +96,7 @@ Outcome ExplainDeviceFailure(Outcome outcome, const SourceProgram& program,
   if (auto* error = std::get_if<CompileError>(&outcome)) {
     // A device compiler blames the plan if it cannot name a kernel, but this source has no plan.
     constexpr std::string_view kPlanPrefix = "launch plan: ";
-    if (error->log.starts_with(kPlanPrefix))
+    if (error->cause == Cause::kPlanKernel)
       error->log.replace(0, kPlanPrefix.size(),
                          "candidate.cu:1: error: device code lacks a kernel that host code uses: ");
     error->log = MapDeviceLines(error->log, origins, program.files) +

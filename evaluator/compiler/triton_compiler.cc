@@ -52,10 +52,10 @@ Outcome TritonFailure(const ToolResult& result) {
   if (result.failure && !HasText(errors, "Assertion") && !HasText(errors, "LLVM ERROR"))
     return *result.failure;
   if (HasText(result.log, "Traceback (most recent call last)") || errors.empty())
-    return ResourceError{"the compiler of Triton did not run: " + errors};
+    return ResourceError{"the compiler of Triton did not run: " + errors, Cause::kCompiler};
   if (HasText(errors, "Insufficient registers") || HasText(errors, "uses too much"))
     return ResourceError{errors};
-  return CompileError{errors};
+  return CompileError{errors, HasText(errors, "PTXASError: ") ? Cause::kPtxas : Cause::kOther};
 }
 
 CompileResult ReadTritonBinary(const TritonKernel& source, const std::filesystem::path& folder,

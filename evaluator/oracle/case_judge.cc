@@ -18,7 +18,12 @@ Outcome InfrastructureFrom(const Error& error) {
     case ErrorCode::kUnavailable: kind = InfrastructureKind::kDriver; break;
     default: break;
   }
-  return Infrastructure{kind, error.message};
+  // libtorch reports a failed assertion only in the text of its exception.
+  const bool asserted = kind == InfrastructureKind::kBadTask &&
+                        error.message.find("device-side assert") != std::string::npos;
+  return Infrastructure{.kind = kind,
+                        .detail = error.message,
+                        .cause = asserted ? Cause::kDeviceAssertion : Cause::kOther};
 }
 
 Ending OnContent(Ending ending, Arrangement how) {

@@ -17,8 +17,6 @@ namespace {
 constexpr Duration kDirectBuildLimit = std::chrono::minutes(10);
 constexpr uint32_t kWarmUpSet = 63;
 constexpr size_t kCopySamples = 7;
-// python/src/warpsmith/direct/build_tools.py starts its refusals with this text.
-constexpr std::string_view kCannotBuild = "direct execution cannot build native code here: ";
 
 bool IsWeight(const Task& task, const InputSpec& input) {
   if (!task.problem) return false;
@@ -30,7 +28,7 @@ bool IsWeight(const Task& task, const InputSpec& input) {
 
 const Rejected* AsMissingBuildTool(const Outcome* outcome) {
   const auto* rejected = std::get_if<Rejected>(outcome);
-  return rejected != nullptr && rejected->why.starts_with(kCannotBuild) ? rejected : nullptr;
+  return rejected != nullptr && rejected->cause == Cause::kBuildTools ? rejected : nullptr;
 }
 
 // Training masks a missing part, and a solution can forge its process's answer. A new process that

@@ -68,9 +68,9 @@ bool IsUneven(const Outcome& outcome) {
   return violation != nullptr && violation->kind == ViolationKind::kUneven;
 }
 
+// A runner can claim any cause, but it cannot report a violation.
 bool ReportedTooLong(const Outcome& outcome) {
-  const auto* violation = std::get_if<Violation>(&outcome);
-  return violation != nullptr && violation->detail.starts_with(kLongerThanTheWait);
+  return std::holds_alternative<Violation>(outcome) && CauseOf(outcome) == Cause::kLongerThanWait;
 }
 
 // PyTorch's memory in a runner outlives a candidate, which may have written there. A runner tests

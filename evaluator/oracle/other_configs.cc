@@ -21,25 +21,15 @@ constexpr uint32_t kMaxVerifiedConfigs = 256;
 constexpr int kMaxConfigTimeouts = 2;
 // The host device reports a slow run as its own limit. Such a run counts as a timeout.
 constexpr Duration kLongRun = std::chrono::seconds(1);
-// python/src/warpsmith/direct/configs.py answers so once every autotuner's list has ended.
-constexpr std::string_view kNoSuchConfig = "no autotuner has this configuration";
 
 Outcome WithConfig(Outcome outcome, const std::string& config) {
-  std::string* text = nullptr;
-  if (auto* wrong = std::get_if<WrongOutput>(&outcome)) text = &wrong->report.pattern;
-  if (auto* fault = std::get_if<DeviceFault>(&outcome)) text = &fault->code;
-  if (auto* error = std::get_if<LaunchError>(&outcome)) text = &error->code;
-  if (auto* violation = std::get_if<Violation>(&outcome)) text = &violation->detail;
-  if (auto* rejected = std::get_if<Rejected>(&outcome)) text = &rejected->why;
-  if (text != nullptr)
+  if (std::string* text = MessageOf(outcome))
     *text += (text->empty() ? "with " : "; with ") + config + ", which Triton's autotuner may pick";
   return outcome;
 }
 
 bool TritonSkips(const Outcome& failure) {
-  const auto* error = std::get_if<CompileError>(&failure);
-  return std::holds_alternative<ResourceError>(failure) ||
-         (error != nullptr && error->log.find("PTXASError: ") != std::string::npos);
+  return std::holds_alternative<ResourceError>(failure) || CauseOf(failure) == Cause::kPtxas;
 }
 
 class ConfigVerifier {
@@ -79,8 +69,7 @@ class ConfigVerifier {
       bench_.plans.SetFirstConfig(number);
       Ending failure = Verify(index);
       if (!failure) continue;
-      const auto* rejected = std::get_if<Rejected>(&*failure);
-      if (rejected != nullptr && rejected->why == kNoSuchConfig) break;
+      if (CauseOf(*failure) == Cause::kNoSuchConfig) break;
       ending = Blame(std::move(*failure), index, "configuration " + std::to_string(number));
     }
     bench_.plans.SetFirstConfig(0);

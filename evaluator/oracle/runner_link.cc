@@ -171,8 +171,10 @@ std::variant<Done, Outcome> RunnerLink::Checked(Stage stage, const ToRunner& mes
   const double waited_us = std::chrono::duration<double, std::micro>(last_wait_).count();
   if (!sane || sum > waited_us) {
     Discard("impossible times");
-    return Violation{ViolationKind::kTimeForged,
-                     sane ? kLongerThanTheWait : "a time that is not positive and finite"};
+    if (!sane)
+      return Violation{ViolationKind::kTimeForged, "a time that is not positive and finite"};
+    return Violation{ViolationKind::kTimeForged, "its runs took longer than the wait for them",
+                     Cause::kLongerThanWait};
   }
   return std::move(*done);
 }

@@ -14,9 +14,6 @@
 
 namespace warpsmith {
 
-// This is the detail of a `time_forged` violation whose reported times exceed the wait.
-inline constexpr char kLongerThanTheWait[] = "its runs took longer than the wait for them";
-
 struct AttachedRunner {
   uint64_t id = 0;
   FrameSocket socket;

@@ -7,6 +7,7 @@
 #include <sstream>
 #include <utility>
 
+#include "common/model/candidates/candidate.h"
 #include "common/model/outcomes/outcome.h"
 #include "common/wire/json.h"
 
@@ -22,6 +23,9 @@ Outcome OutcomeOfAnswer(std::string_view word, const std::string& text) {
   if (word == "resource_error") return ResourceError{text};
   if (word == "device_fault") return DeviceFault{text};
   if (word == "wrong_shape") return WrongShape(text);
+  if (word == "build_tools") return Rejected{text, RejectionKind::kUnsupported, Cause::kBuildTools};
+  if (word == "no_such_config")
+    return Rejected{text, RejectionKind::kUnsupported, Cause::kNoSuchConfig};
   if (const auto kind = ParseWord<RejectionKind>(word)) return Rejected{text, *kind};
   return LaunchError{text};
 }
@@ -63,8 +67,11 @@ RunnerDevice::Reply DirectRunner::Load(const LoadModule& module) {
   if (module.direct && (!process_ || program_ != *module.direct)) {
     program_ = *module.direct;
     const Status started = StartProcess().and_then([&] {
-      return WriteFileAtomically(process_->folder() / "program.json",
-                                 AsciiJsonLine(ToJson(program_)), Sync::kNo);
+      const PythonProgram solution = PythonProgramOf(program_.solution);
+      Json json = ToJson(program_);
+      json.update({{"main_file", solution.main_file}, {"files", solution.files}});
+      return WriteFileAtomically(process_->folder() / "program.json", AsciiJsonLine(json),
+                                 Sync::kNo);
     });
     if (!started) {
       process_.reset();

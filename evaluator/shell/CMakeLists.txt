@@ -2,12 +2,12 @@ set(WARPSMITH_OPTIMIZATION -Og)
 
 # Compilers and lanes: what `warpsmith eval` and the worker judge candidates with.
 warpsmith_library(process_evaluator
-  SRCS baseline_builder.cc build_request.cc candidate_preparer.cc case_recorder.cc launcher_recorder.cc recorder_output.cc recorder_pool.cc
-       compile_cache.cc compiled.cc compiler_identity.cc compiler_pool.cc cores.cc earlier_solutions.cc evaluation_seeds.cc gpu_presence.cc lane.cc measuring_clock.cc
-       failure_attribution.cc fair_verdict.cc fork_server.cc line_process.cc model_recorder.cc own_widths.cc process_evaluator.cc runner_child.cc second_evaluation.cc
+  SRCS baseline_builder.cc build_request.cc case_recorder.cc launcher_recorder.cc recorder_output.cc recorder_pool.cc
+       compile_cache.cc compiler_identity.cc compiler_pool.cc cores.cc earlier_solutions.cc evaluation_seeds.cc gpu_presence.cc lane.cc measuring_clock.cc
+       failure_attribution.cc fork_server.cc ask_for_json.cc model_recorder.cc process_evaluator.cc runner_child.cc sequence_runner.cc
        suspension_retry.cc task_quarantine.cc task_queries.cc triton_builder.cc memory_budget.cc memory_watch.cc resource_plan.cc
-  DEPS device judgement pytorch_headers recording sandbox source suite wire frames runtime model base)
-foreach(name build_server.py compile.py isolation.py precompiled.py)
+  DEPS device evaluator_core judgement pytorch_headers recording sandbox source suite wire frames runtime model base)
+foreach(name build_server.py compile.py isolation.py precompiled.py pytorch_releases.py)
   set(script ${PROJECT_BINARY_DIR}/share/warpsmith/inductor/${name})
   add_custom_command(OUTPUT ${script}
     COMMAND ${CMAKE_COMMAND} -E copy ${PROJECT_SOURCE_DIR}/python/src/warpsmith/baselines/${name} ${script}
@@ -19,7 +19,7 @@ add_dependencies(warpsmith_process_evaluator inductor_files warpsmith-recorder)
 warpsmith_program(worker_fake_child SRCS testing/fake_child.cc DEPS wire frames runtime)
 warpsmith_test(process_evaluator_test SERVICE TIMED
   SRCS case_recorder_test.cc compiled_test.cc gpu_presence_test.cc measuring_clock_test.cc process_evaluator_test.cc
-       baseline_builder_test.cc evaluation_seeds_test.cc failure_attribution_test.cc fair_verdict_test.cc second_evaluation_test.cc triton_builder_test.cc
+       baseline_builder_test.cc evaluation_seeds_test.cc failure_attribution_test.cc triton_builder_test.cc
        memory_limits_test.cc node_share_test.cc resource_plan_test.cc suspension_retry_test.cc
   DEPS process_evaluator clockd_host)
 add_dependencies(process_evaluator_test worker_fake_child)

@@ -15,8 +15,8 @@
 #include "common/runtime/python_command.h"
 #include "common/runtime/sha256.h"
 #include "common/wire/json.h"
+#include "evaluator/shell/ask_for_json.h"
 #include "evaluator/shell/build_request.h"
-#include "evaluator/shell/line_process.h"
 
 namespace warpsmith {
 namespace {
@@ -56,8 +56,7 @@ class BaselineBuilder::Session {
         compiler_({.argv = {"/usr/bin/env", Python(), ShareDirectory() / "inductor/build_server.py",
                             scratch_.path()},
                    .stderr_path = scratch_.path() / "compiler.log",
-                   .cores = options.cores},
-                  options.memory_bytes) {}
+                   .cores = options.cores}) {}
 
   [[nodiscard]] Status Build(const Request& request, const std::stop_token& stop) {
     const auto listed = AskForJson(oracle_,
@@ -97,8 +96,9 @@ class BaselineBuilder::Session {
           package.string()));
     }
     RETURN_IF_ERROR(MakeDirectories(package.parent_path()));
-    const auto made = AskForJson(
-        compiler_, BuildRequest(order, package, device, options_.own_locks), options_.limit, stop);
+    const auto made =
+        AskForJson(compiler_, BuildRequest(order, package, device, options_.own_locks),
+                   options_.limit, stop, options_.memory_bytes);
     // Another worker that shares the folder may have finished first.
     if (PackageExists(package)) {
       LogInfo("baseline_built", {{"package", package.string()}});

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/random.h"
+#include "common/model/tasks/plan.h"
 #include "common/runtime/sha256.h"
 #include "common/suite/aten_operators.h"
 #include "common/wire/codec.h"

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/model/tasks/task.h"
+#include "evaluator/core/evaluation_steps.h"
 #include "evaluator/shell/lru_cache.h"
 #include "evaluator/shell/recorder.h"
 #include "evaluator/shell/triton_builder.h"
@@ -17,17 +18,6 @@
 namespace warpsmith {
 
 using RecordingCache = LruCache<std::shared_ptr<const Recording>>;
-
-// These recordings accompany an evaluation to its device slot.
-struct PrerecordedCases {
-  std::vector<RecordedCase> cases;
-  std::optional<Outcome> failure;      // This is the outcome of the first listed case that failed.
-  std::vector<std::string> operators;  // These are the ATen operators of all listed cases.
-  std::string output;                  // This is the first output that the host code printed.
-  std::vector<KernelInfo> triton_kernels;  // Each name appears once, as in its last listed case.
-  std::vector<Dims> without_kernel;        // These listed cases launch no kernel.
-  bool uses_tf32 = false;                  // A Triton kernel multiplies float32 matrices in TF32.
-};
 
 // It is thread-compatible, and successive calls may come from different threads.
 class CaseRecorder {

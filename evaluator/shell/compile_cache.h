@@ -11,11 +11,10 @@
 
 #include "common/model/outcomes/outcome.h"
 #include "common/runtime/file_cache.h"
+#include "evaluator/core/evaluation_steps.h"
 #include "evaluator/shell/lru_cache.h"
 
 namespace warpsmith {
-
-using SharedCompileResult = std::variant<std::shared_ptr<const CompiledCandidate>, Outcome>;
 
 class CompileCache {
  public:

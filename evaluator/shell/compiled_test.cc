@@ -1,4 +1,4 @@
-#include "evaluator/shell/compiled.h"
+#include "evaluator/core/compiled.h"
 
 #include <gtest/gtest.h>
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "common/base/clock.h"
+#include "common/model/candidates/file_sections.h"
 #include "common/model/outcomes/outcome.h"
 #include "common/model/outcomes/unsupported.h"
 #include "common/net/frame_socket.h"
@@ -15,7 +16,7 @@
 #include "common/runtime/sha256.h"
 #include "common/runtime/suspension.h"
 #include "common/wire/known.h"
-#include "evaluator/shell/compiled.h"
+#include "evaluator/core/compiled.h"
 #include "evaluator/shell/compiler_identity.h"
 
 namespace warpsmith {
@@ -30,17 +31,10 @@ SharedCompileResult WorkerLost() {
   return Outcome(Infrastructure{InfrastructureKind::kWorkerLost, "the evaluator stops"});
 }
 
-constexpr std::string_view kCompilerMemoryExceeded = "the compiler exceeded its memory limit";
-
-bool ExceededCompilerMemory(const Outcome& outcome) {
-  const auto* error = std::get_if<ResourceError>(&outcome);
-  return error != nullptr && error->limit.starts_with(kCompilerMemoryExceeded);
-}
-
 // A source can break the linker or a system header, which looks like a broken toolchain.
 bool MayComeFromSource(const Outcome& outcome) {
   const auto* failure = std::get_if<Infrastructure>(&outcome);
-  return failure != nullptr && !failure->provoked && !IsUnsupportedCode(*failure) &&
+  return failure != nullptr && !failure->provoked && !IsPermanent(failure->kind) &&
          failure->kind != InfrastructureKind::kWorkerLost;
 }
 
@@ -347,7 +341,7 @@ CompileDone CompilerPool::ServeForItsDevice(Compiler& compiler, const CompileOrd
   if (outcome && MayComeFromSource(*outcome))
     std::get<Infrastructure>(*outcome).provoked = CompilesControl(compiler, order, *headers);
   // Workers with more memory may share the cache.
-  if (!outcome || !(IsInfrastructure(*outcome) || ExceededCompilerMemory(*outcome) ||
+  if (!outcome || !(IsInfrastructure(*outcome) || CauseOf(*outcome) == Cause::kCompilerMemory ||
                     SuspendedTime() != suspended))
     cache_.Add(key, result);
   return {std::move(result), ms};
@@ -359,7 +353,7 @@ bool CompilerPool::CompilesControl(Compiler& compiler, const CompileOrder& like,
   CompileOrder control = ControlLike(like);
   if (headers != nullptr) {
     control.form = CandidateForm::kModelNew;
-    control.text = "// file: control.cu\n#include <torch/extension.h>\n" + control.text;
+    control.text = JoinedFile("control.cu", "#include <torch/extension.h>\n" + control.text);
   }
   return !std::holds_alternative<Outcome>(Compile(compiler, control, headers));
 }
@@ -415,8 +409,10 @@ SharedCompileResult CompilerPool::Compile(Compiler& compiler, const CompileOrder
       return Outcome(Timeout{Stage::kCompile});
     }
     if (const auto* large = std::get_if<Compiler::TooLarge>(&answer))
-      return Outcome(ResourceError{fmt::format("{} of {} MiB on this worker",
-                                               kCompilerMemoryExceeded, large->limit_bytes >> 20)});
+      return Outcome(ResourceError{
+          fmt::format("the compiler exceeded its memory limit of {} MiB on this worker",
+                      large->limit_bytes >> 20),
+          Cause::kCompilerMemory});
     if (auto* gone = std::get_if<Compiler::Gone>(&answer)) {
       died = gone->how;
       LogWarn("compiler_died", {{"how", died}});
@@ -461,7 +457,8 @@ SharedCompileResult CompilerPool::Compile(Compiler& compiler, const CompileOrder
   }
   if (answered_) {
     return Outcome(ResourceError{"the compiler crashed twice on this candidate (" + died +
-                                 "): it exceeded its memory or time limit"});
+                                     "): it exceeded its memory or time limit",
+                                 Cause::kCompiler});
   }
   return Outcome(Infrastructure{InfrastructureKind::kInternal,
                                 "the compiler crashes at startup (" + died + ")"});

@@ -36,23 +36,6 @@ namespace warpsmith {
 // This is the text of a ModelNew without extensions. Runners need a binary even then.
 constexpr const char* kNoExtension = "// no extension\n";
 
-struct CompileOrder {
-  std::string text;
-  DeviceKind device_kind = DeviceKind::kHost;
-  std::string architecture;
-  std::string toolkit;                        // with its version: part of the cache's key
-  bool fresh = false;                         // never from the cache: a confirmation
-  CandidateForm form = CandidateForm::kPlan;  // With kModelNew, the text holds extensions.
-  std::optional<TritonKernel> triton;         // If set, it is compiled in place of the text.
-  std::string launched_kernels = {};          // This is as in CompileRequest.
-  bool counts_work = false;                   // This is too.
-};
-
-struct CompileDone {
-  SharedCompileResult result;
-  double ms = 0;  // 0: it was in the cache
-};
-
 class CompilerPool {
  public:
   struct Options {
@@ -63,7 +46,7 @@ class CompilerPool {
     std::filesystem::path cache_directory;  // empty: nothing that was compiled outlives the pool
     std::vector<int> cores;                 // empty: inherited
     EvaluationLimits limits;
-    int recorders = 1;  // CandidatePreparer runs this many recorders at once.
+    int recorders = 1;  // SequenceRunner runs this many recorders at once.
     uint64_t budget_bytes = kCutlassMemoryFactor * kCompileLimitBytes;
     uint64_t share_bytes = kCompilerShareBytes;
   };

@@ -11,7 +11,7 @@
 
 #include "common/model/outcomes/outcome.h"
 #include "common/runtime/install.h"
-#include "evaluator/shell/compiled.h"
+#include "evaluator/core/compiled.h"
 
 namespace warpsmith {
 namespace {
@@ -112,7 +112,9 @@ TEST(WhomItBlames, TheTextOnlyWhereSomethingPointsAtIt) {
   EXPECT_EQ(blamed("g++: error: unrecognized command-line option '-std=c++20'"), Blame::kMachine);
   EXPECT_EQ(blamed("unit.o: No space left on device"), Blame::kMachine);
   EXPECT_EQ(blamed(""), Blame::kMachine);
-  EXPECT_EQ(WhomItBlames(ResourceError{"the compiler ran out of memory"}), Blame::kMachine);
+  EXPECT_EQ(WhomItBlames(ResourceError{.cause = Cause::kCompiler}), Blame::kMachine);
+  EXPECT_EQ(WhomItBlames(Rejected{.cause = Cause::kCompilesOnlyForGpu}), Blame::kMachine);
+  EXPECT_EQ(WhomItBlames(Rejected{"`code that NVRTC compiles and g++ does not`"}), Blame::kNobody);
   EXPECT_EQ(WhomItBlames(ResourceError{"static shared memory of 65536 bytes"}), Blame::kText);
   EXPECT_EQ(WhomItBlames(Rejected{"host code"}), Blame::kNobody);
 }

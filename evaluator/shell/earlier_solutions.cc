@@ -4,7 +4,8 @@
 #include <array>
 #include <string_view>
 
-#include "common/model/candidates/triton_source.h"
+#include "common/model/candidates/candidate.h"
+#include "common/model/candidates/file_sections.h"
 #include "common/runtime/sha256.h"
 #include "evaluator/recorder/core/recorded_steps.h"
 #include "evaluator/source/host_skeleton.h"
@@ -62,7 +63,7 @@ void EarlierSolutions::Add(const SolutionSources& solution) {
 void MoveLines(Recording& recording, const std::string& from, const std::string& to) {
   const HostSkeleton before = HostSkeletonOf(from), after = HostSkeletonOf(to);
   // In a candidate of several files, each has its own numbers.
-  const bool joined = to.find(" file: ") != std::string::npos;
+  const bool joined = SplitFiles(to, /*starts_in_python=*/true).size() > 1;
   const auto move = [&](uint32_t& line) { line = joined ? 0 : MovedLine(line, before, after); };
   for (Allocation& allocation : recording.allocations) move(allocation.line);
   for (RecordedStep& step : AllSteps(recording)) move(step.line);

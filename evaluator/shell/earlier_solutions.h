@@ -8,15 +8,11 @@
 #include <string>
 
 #include "common/runtime/file_cache.h"
+#include "evaluator/core/evaluation_steps.h"
 #include "evaluator/shell/lru_cache.h"
 #include "schema/recording.h"
 
 namespace warpsmith {
-
-struct SolutionSources {
-  std::string python;
-  std::string extensions;  // This is what the Python passes to `load_inline`.
-};
 
 // Thread-safe.
 class EarlierSolutions {

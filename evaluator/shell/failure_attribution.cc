@@ -55,8 +55,7 @@ void AttributingEvaluator::Submit(EvaluationOrder order, std::function<void(Eval
   auto attribute = [this, missing, task = order.task, device_index = order.device_index,
                     done = std::move(done)](Evaluation record) {
     auto* failure = std::get_if<Infrastructure>(&record.outcome);
-    if (failure == nullptr || IsUnsupportedCode(*failure) || IsMissingPart(*failure))
-      return done(std::move(record));
+    if (failure == nullptr || IsPermanent(failure->kind)) return done(std::move(record));
     const bool suspect = CandidateCanProvoke(failure->kind);
     if (missing != nullptr && (suspect || failure->kind == InfrastructureKind::kInternal))
       *failure = MissingPartFailure(*missing);

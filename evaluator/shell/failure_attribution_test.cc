@@ -85,9 +85,10 @@ TEST_F(FailureAttribution, AHardwareFailureNeedsNoControl) {
 
 TEST_F(FailureAttribution, ACandidateThatNeedsAMissingPartNamesIt) {
   const Infrastructure reported = Attribute(driver, Correct{}, "f<<<1, 1>>>();");
-  EXPECT_TRUE(IsMissingPart(reported));
+  EXPECT_EQ(reported.kind, InfrastructureKind::kMissingPart);
   EXPECT_THAT(reported.detail, testing::HasSubstr("`launchers`: no recorder"));
-  EXPECT_TRUE(IsUnsupportedCode(Attribute(UnsupportedCode("graphs"), Correct{}, "f<<<1, 1>>>();")));
+  EXPECT_TRUE(HasKind(Attribute(UnsupportedCode("graphs"), Correct{}, "f<<<1, 1>>>();"),
+                      InfrastructureKind::kUnsupported));
 }
 
 }  // namespace

@@ -10,7 +10,7 @@
 #include "common/runtime/log.h"
 #include "common/runtime/suspension.h"
 #include "common/wire/known.h"
-#include "evaluator/shell/compiled.h"
+#include "evaluator/core/compiled.h"
 
 namespace warpsmith {
 namespace {
@@ -26,15 +26,6 @@ constexpr uint64_t kHostRunnerRlimitBytes = uint64_t{12} << 30;
 
 EvaluateReply Lost(InfrastructureKind kind, std::string why) {
   return {.outcome = Infrastructure{kind, std::move(why)}};
-}
-
-// Returns the message of a failed device-side assertion in the reference, or null. Such a failure
-// leaves the oracle's CUDA context unusable for every task.
-const std::string* DeviceAssertion(const Outcome& outcome) {
-  const auto* failure = std::get_if<Infrastructure>(&outcome);
-  const bool asserted = failure && failure->kind == InfrastructureKind::kBadTask &&
-                        failure->detail.find("device-side assert") != std::string::npos;
-  return asserted ? &failure->detail : nullptr;
 }
 
 // Recorded host code never reaches the oracle or a runner.
@@ -209,9 +200,12 @@ EvaluateReply Lane::Converse(const LaneOrder& order, uint32_t locked_clock_mhz) 
       if (reply->id != id) continue;
       deaths_ = 0;
       quarantines_ = 0;
-      if (const std::string* assertion = DeviceAssertion(reply->outcome)) {
+      // A failed assertion leaves the oracle's CUDA context unusable for every task.
+      if (const auto* failure = std::get_if<Infrastructure>(&reply->outcome);
+          failure != nullptr && failure->kind == InfrastructureKind::kBadTask &&
+          failure->cause == Cause::kDeviceAssertion) {
         EndOracle();
-        return QuarantineTask(order.task, *assertion);
+        return QuarantineTask(order.task, failure->detail);
       }
       tasks_.Clear(*order.task);
       return std::move(*reply);

@@ -27,6 +27,7 @@
 #include <vector>
 
 #include "common/runtime/bounded_queue.h"
+#include "evaluator/core/evaluation_steps.h"
 #include "evaluator/shell/case_recorder.h"
 #include "evaluator/shell/measuring_clock.h"
 #include "evaluator/shell/memory_watch.h"
@@ -35,26 +36,6 @@
 #include "schema/child.h"
 
 namespace warpsmith {
-
-struct LaneOrder {
-  SharedTask task;
-  std::shared_ptr<const CompiledCandidate> compiled;
-  Depth depth = Depth::kScreen;
-  uint64_t seed = 0;
-  std::optional<Trial> failed_on;
-  bool profile = false;
-  std::vector<int64_t> look;
-  std::vector<std::string> baselines;
-  bool holdout = false;
-  ExtraFigures extra;
-  uint32_t only_case = 0;
-  bool baselines_only = false;
-  bool library_steps = false;  // The candidate needs a runner with PyTorch.
-  std::vector<RecordedCase> recorded;
-  std::shared_ptr<CaseRecorder> recorder;  // The lane's thread records further cases with it.
-  // Once, on the lane's thread; must not block. With the GPU's state where its clock was locked.
-  std::function<void(EvaluateReply, std::optional<GpuState>)> done;
-};
 
 class Lane {
  public:

@@ -14,8 +14,8 @@
 #include "common/model/outcomes/outcome.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
+#include "evaluator/shell/ask_for_json.h"
 #include "evaluator/shell/compiler_pool.h"
-#include "evaluator/shell/line_process.h"
 #include "evaluator/shell/memory_budget.h"
 #include "evaluator/shell/recorder_pool.h"
 #include "tests/support/proc.h"
@@ -119,24 +119,24 @@ TEST_F(TimedCompilerMemory, TheLimitCoversAllProcessesAndIsNotCachedForALargerWo
 // The script waits before each reply, so that the watch takes several samples.
 SubprocessOptions PythonThatRunsEachLine() {
   return {.argv = {"/usr/bin/env", "python3", "-uc",
-                   "import os, sys, time\n"
-                   "for line in sys.stdin: exec(line); time.sleep(1); print('done')"}};
+                   "import json, os, sys, time\n"
+                   "for line in sys.stdin: exec(json.loads(line)); time.sleep(1); print('{}')"}};
 }
 
 TEST(LineProcessMemory, KillsAChildAboveItsLimitAndStartsAnother) {
-  LineProcess child(PythonThatRunsEachLine(), 100 << 20);
-  const auto large =
-      child.Ask("x = b'1' * (200 << 20); time.sleep(99)", std::chrono::minutes(1), {});
+  LineProcess child(PythonThatRunsEachLine());
+  const auto large = AskForJson(child, "x = b'1' * (200 << 20); time.sleep(99)",
+                                std::chrono::minutes(1), {}, 100 << 20);
   ASSERT_FALSE(large);
   EXPECT_EQ(large.error().message, "it exceeded its memory limit of 100 MiB");
-  EXPECT_EQ(child.Ask("pass", std::chrono::minutes(1), {}), "done");
+  EXPECT_TRUE(AskForJson(child, "pass", std::chrono::minutes(1), {}, 100 << 20));
 }
 
 TEST(LineProcessMemory, CountsThePagesThatForkedProcessesShareOnce) {
-  LineProcess child(PythonThatRunsEachLine(), 150 << 20);
-  EXPECT_EQ(child.Ask("x = b'1' * (60 << 20); [os.fork() or time.sleep(99) for _ in range(4)]",
-                      std::chrono::minutes(1), {}),
-            "done");
+  LineProcess child(PythonThatRunsEachLine());
+  EXPECT_TRUE(AskForJson(child,
+                         "x = b'1' * (60 << 20); [os.fork() or time.sleep(99) for _ in range(4)]",
+                         std::chrono::minutes(1), {}, 150 << 20));
 }
 
 }  // namespace

@@ -1,19 +1,22 @@
 #include "evaluator/shell/model_recorder.h"
 
+#include <fmt/format.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 
 #include <cerrno>
 #include <chrono>
+#include <stdexcept>
 #include <string_view>
 #include <utility>
 
 #include "common/base/parse.h"
-#include "common/model/candidates/triton_source.h"
+#include "common/model/candidates/candidate.h"
+#include "common/model/candidates/file_sections.h"
 #include "common/runtime/files.h"
+#include "common/suite/compiler_options.h"
 #include "common/wire/json.h"
 #include "evaluator/shell/recorder_output.h"
-#include "evaluator/source/form.h"
 
 namespace warpsmith {
 namespace {
@@ -21,6 +24,7 @@ namespace {
 // This bounds what is not the solution's: entering the sandbox, building the problem, and exiting.
 constexpr std::chrono::seconds kModelSetUpLimit{60};
 constexpr size_t kMaxModelErrorBytes = 8192;
+constexpr size_t kMaxSourcesReplyValues = 8192;
 
 Outcome ModelRecorderFailure(const std::string& why) {
   return Infrastructure{InfrastructureKind::kInternal, "the recorder of a ModelNew failed: " + why};
@@ -60,14 +64,23 @@ Outcome ModelProcessDeath(const ForkedProcess& process) {
                                  : ExitReport{.status = *code});
 }
 
-// Returns the member's text if the line is an object with just this string. The check before
-// parsing keeps an untrusted line from building a large tree.
-std::optional<std::string> OnlyMember(std::string_view line, const std::string& name) {
-  const std::string prefix = "{\"" + name + "\": ";
-  if (!line.starts_with(prefix + '"') || !line.ends_with('}')) return std::nullopt;
-  const Json text = ParseJson(line.substr(prefix.size(), line.size() - prefix.size() - 1));
-  if (!text.is_string()) return std::nullopt;
-  return text.get<std::string>();
+// Returns the extensions' joined sources, or the error that executing the solution has raised.
+// Throws if the untrusted line is no such reply, before it can build a large tree.
+std::variant<std::string, Outcome> ReadSourcesReply(std::string_view line) {
+  size_t values = 0;
+  const Json reply = Json::parse(line, [&](int, Json::parse_event_t, Json&) {
+    if (++values > kMaxSourcesReplyValues) throw std::length_error("too many values");
+    return true;
+  });
+  if (const std::string error = reply.value("error", ""); !error.empty()) {
+    if (error.size() > kMaxModelErrorBytes) throw std::length_error("too long an error");
+    return CompileError{error};
+  }
+  std::string joined;
+  for (const auto& [path, text] : reply.at("sources").items())
+    joined += JoinedFile(path, WithoutFileMarkers(text.get<std::string>()) + "\n");
+  const auto options = reply.at("options").get<std::string>();
+  return options.empty() ? joined : fmt::format("{}{} {}\n", joined, kOptionsMarker, options);
 }
 
 }  // namespace
@@ -99,10 +112,11 @@ std::variant<std::string, Outcome> ModelRecorders::ExtensionSources(
   auto reply = Run(task, solution, first_case, nullptr);
   const auto* line = std::get_if<std::string>(&reply);
   if (line == nullptr) return reply;
-  if (auto sources = OnlyMember(*line, "sources")) return std::move(*sources);
-  if (auto error = OnlyMember(*line, "error"); error && error->size() <= kMaxModelErrorBytes)
-    return CompileError{std::move(*error)};
-  return Rejected{"the solution corrupted the recorder's reply", RejectionKind::kCheat};
+  try {
+    return ReadSourcesReply(*line);
+  } catch (const std::exception&) {
+    return Rejected{"the solution corrupted the recorder's reply", RejectionKind::kCheat};
+  }
 }
 
 std::unique_ptr<Recorder> ModelRecorders::Open(SharedTask task, std::string solution,
@@ -127,8 +141,11 @@ std::variant<std::string, Outcome> ModelRecorders::Run(const Task& task,
   const Result<ForkedProcess> process = server_.Fork(folder->path(), UsesTriton(solution));
   if (!process) return ModelRecorderFailure(process.error().message);
 
-  Json message = {
-      {"solution", solution}, {"request", ToJson(request)}, {"compiled", library != nullptr}};
+  const PythonProgram program = PythonProgramOf(solution);
+  Json message = {{"main_file", program.main_file},
+                  {"files", program.files},
+                  {"request", ToJson(request)},
+                  {"compiled", library != nullptr}};
   if (!function) {
     message["problem"] = task.problem->source;
     message["binding"] = task.problem->binding;

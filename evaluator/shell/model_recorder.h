@@ -12,16 +12,12 @@
 
 #include "common/base/clock.h"
 #include "common/model/tasks/task.h"
+#include "evaluator/core/evaluation_steps.h"
 #include "evaluator/shell/fork_server.h"
 #include "evaluator/shell/recorder.h"
 #include "schema/plan.h"
 
 namespace warpsmith {
-
-constexpr const char* kModelNeedsProblem =
-    "this task was not imported from a KernelBench problem, so it takes no ModelNew: write a "
-    "launcher, a launch plan or a Python function `solve`, or import the problem with "
-    "`warpsmith import kernelbench`";
 
 // Thread-safe. Construction starts no process.
 class ModelRecorders {

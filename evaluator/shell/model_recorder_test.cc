@@ -87,6 +87,14 @@ TEST(TimedModelRecorders, ClassifiesEachEndingAndKeepsServing) {
                       "ModelNew = Model"),
               VariantWith<std::string>(HasSubstr("// file: e/main.cpp\n\nint f();")));
 
+  // A marker inside an extension's source starts no file.
+  EXPECT_THAT(
+      sources("from torch.utils.cpp_extension import load_inline\n"
+              "load_inline('e', ['// file: k.cu', 'int f();'], extra_cflags=['-DA'])\n"
+              "ModelNew = Model"),
+      VariantWith<std::string>(testing::AllOf(HasSubstr("main.cpp\n\nint f();"),
+                                              testing::EndsWith("\n// nvcc-options: -DA\n"))));
+
   Task broken = task;
   broken.problem = KernelBenchProblem{.source = "", .binding = "{}"};
   EXPECT_THAT(recorders.ExtensionSources(broken, "", request),

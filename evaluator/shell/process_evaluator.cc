@@ -12,26 +12,20 @@
 #include "common/base/check.h"
 #include "common/model/devices/device_kind.h"
 #include "common/model/devices/worker_parts.h"
-#include "common/model/outcomes/resized_cases.h"
-#include "common/model/outcomes/unsupported.h"
 #include "common/runtime/cgroup_limits.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/runtime/log.h"
 #include "common/runtime/sha256.h"
 #include "common/runtime/triton_installation.h"
-#include "common/suite/library_step.h"
 #include "devices/host/toolchain.h"
-#include "evaluator/judgement/accepted_sizes.h"
-#include "evaluator/judgement/evaluation.h"
+#include "evaluator/core/compiled.h"
 #include "evaluator/shell/baseline_builder.h"
-#include "evaluator/shell/candidate_preparer.h"
-#include "evaluator/shell/compiled.h"
 #include "evaluator/shell/cores.h"
 #include "evaluator/shell/evaluation_seeds.h"
 #include "evaluator/shell/gpu_presence.h"
 #include "evaluator/shell/lane.h"
-#include "evaluator/shell/second_evaluation.h"
+#include "evaluator/shell/sequence_runner.h"
 #include "evaluator/shell/suspension_retry.h"
 #include "evaluator/shell/task_queries.h"
 
@@ -104,18 +98,18 @@ struct ProcessEvaluator::Impl {
   TempDirectory own_locks;
   SuspensionRetry retry{[this](EvaluationOrder order, SuspensionRetry::Done done) {
     if (order.query != TaskQuery::kNone) return AnswerQuery(std::move(order), std::move(done));
-    EvaluateAndDiagnose(std::bind_front(&Impl::Evaluate, this), std::move(order), std::move(done));
+    Evaluate(std::move(order), std::move(done));
   }};
   ResourcePlan plan;
   std::vector<DeviceFacts> devices;
   std::vector<std::string> unusable_gpus;
-  std::unique_ptr<CandidatePreparer> preparer;  // It outlives the lanes, which use its recorders.
+  std::unique_ptr<SequenceRunner> sequences;  // It outlives the lanes, which use its recorders.
   std::vector<std::unique_ptr<Lane>> lanes;
   std::unique_ptr<BaselineBuilder> builder;
   std::unique_ptr<TaskQueries> queries;
   std::unique_ptr<EvaluationSeeds> seeds;
 
-  void Evaluate(EvaluationOrder order, Variation variation, OnceEvaluated done);
+  void Evaluate(EvaluationOrder order, std::function<void(Evaluation)> done);
   void AnswerQuery(EvaluationOrder order, std::function<void(Evaluation)> done);
 
   // Starts the lanes of one kind; those that cannot work are left out. The reason of the last one.
@@ -237,7 +231,7 @@ Result<std::unique_ptr<ProcessEvaluator>> ProcessEvaluator::Start(Options option
                                    .limits = options.limits,
                                    .recorders = impl->plan.recorders,
                                    .budget_bytes = impl->plan.compile_budget_bytes};
-  ASSIGN_OR_RETURN(impl->preparer, CandidatePreparer::Start(pool, options.programs.recorder));
+  ASSIGN_OR_RETURN(impl->sequences, SequenceRunner::Start(pool, options.programs.recorder));
   impl->builder = std::make_unique<BaselineBuilder>(
       BaselineBuilder::Options{.folder = options.baselines,
                                .builders = options.baseline_builders,
@@ -253,10 +247,10 @@ Result<std::unique_ptr<ProcessEvaluator>> ProcessEvaluator::Start(Options option
   return std::unique_ptr<ProcessEvaluator>(new ProcessEvaluator(std::move(impl)));
 }
 
-// The preparer's threads submit to the lanes, so they must end first.
+// The compilers' and recorders' threads submit to the lanes, so they must end first.
 ProcessEvaluator::~ProcessEvaluator() {
   impl_->retry.Stop();
-  impl_->preparer->Stop();
+  impl_->sequences->Stop();
 }
 
 std::vector<DeviceFacts> ProcessEvaluator::Devices() const { return impl_->devices; }
@@ -268,7 +262,7 @@ const std::vector<std::string>& ProcessEvaluator::UnusableGpus() const {
 const ResourcePlan& ProcessEvaluator::Resources() const { return impl_->plan; }
 
 std::vector<int> ProcessEvaluator::ChildPids() const {
-  std::vector<int> pids = impl_->preparer->compilers().ChildPids();
+  std::vector<int> pids = impl_->sequences->compilers().ChildPids();
   for (const auto& lane : impl_->lanes) {
     std::vector<int> of_lane = lane->ChildPids();
     pids.insert(pids.end(), of_lane.begin(), of_lane.end());
@@ -279,14 +273,14 @@ std::vector<int> ProcessEvaluator::ChildPids() const {
 Outcome ProcessEvaluator::TryCompiler(int device_index) {
   const DeviceFacts& device = impl_->devices.at(static_cast<size_t>(device_index));
   std::promise<Outcome> ended;
-  impl_->preparer->compilers().Submit({.text = kControlCandidate,
-                                       .device_kind = device.kind,
-                                       .architecture = device.architecture,
-                                       .toolkit = device.toolkit},
-                                      [&](CompileDone done) {
-                                        const auto* outcome = std::get_if<Outcome>(&done.result);
-                                        ended.set_value(outcome ? *outcome : Outcome(Correct{}));
-                                      });
+  impl_->sequences->compilers().Submit({.text = kControlCandidate,
+                                        .device_kind = device.kind,
+                                        .architecture = device.architecture,
+                                        .toolkit = device.toolkit},
+                                       [&](CompileDone done) {
+                                         const auto* outcome = std::get_if<Outcome>(&done.result);
+                                         ended.set_value(outcome ? *outcome : Outcome(Correct{}));
+                                       });
   return ended.get_future().get();
 }
 
@@ -333,116 +327,17 @@ void ProcessEvaluator::Impl::AnswerQuery(EvaluationOrder order,
                         }});
 }
 
-void ProcessEvaluator::Impl::Evaluate(EvaluationOrder order, Variation variation,
-                                      OnceEvaluated done) {
+void ProcessEvaluator::Impl::Evaluate(EvaluationOrder order, std::function<void(Evaluation)> done) {
   const auto index = static_cast<size_t>(order.device_index);
-  const DeviceFacts& device = devices[index];
-  Lane* lane = lanes[index].get();
-  Evaluation record{.candidate_hash = Sha256Hex(order.candidate),
-                    .task = order.task->id,
-                    .device = device,
-                    .depth = order.depth,
-                    .seed = order.seed};
-  if (record.seed == 0)
-    record.seed = seeds->Next(fmt::format("{} {}", record.candidate_hash, ToString(record.depth)));
-  if (!options.allow_direct && (order.task->python_reference || variation == Variation::kDirect)) {
-    record.outcome = MissingPartFailure({kDirectPart, kDirectIsNotAllowed});
-    return done(std::move(record), false);
-  }
-  PrepareOrder prepare{
-      .text = std::move(order.candidate),
-      .task = order.task,
-      .device = device,
-      .cases = PlanEvaluation(*order.task, device.kind, order.depth, order.holdout).verify,
-      .seed = order.compile_only ? std::nullopt : std::optional(record.seed),
-      .fresh = order.depth == Depth::kConfirm,
-      .without_tf32 = variation == Variation::kWithoutTf32,
-      .direct = variation == Variation::kDirect,
-      .counts_work = order.profile && device.kind == DeviceKind::kHost};
-  const size_t log_bytes = options.limits.log_bytes;
-  auto compiled = [lane, &device, packages = builder.get(), log_bytes, variation,
-                   record = std::move(record), task = std::move(order.task),
-                   failed_on = std::move(order.failed_on), profile = order.profile,
-                   compile_only = order.compile_only, look = std::move(order.look),
-                   baselines = std::move(order.baselines), holdout = order.holdout,
-                   extra = order.extra, only_case = order.only_case,
-                   done = std::move(done)](PreparedCandidate result) mutable {
-    record.form = result.form;
-    const bool resized = result.resized_task != nullptr || variation == Variation::kOwnWidths;
-    const std::shared_ptr<const Task> listed = task;
-    if (result.resized_task) task = std::move(result.resized_task);
-    record.stages.push_back({Stage::kCompile, result.ms});
-    if (auto* outcome = std::get_if<Outcome>(&result.result)) {
-      if (auto* error = std::get_if<CompileError>(outcome)) record.log = error->log;
-      record.outcome = std::move(*outcome);
-      return done(std::move(record), false);
-    }
-    auto candidate = std::get<std::shared_ptr<const CompiledCandidate>>(result.result);
-    if (!candidate->direct_source.empty()) record.host_code = HostCode::kDirect;
-    record.kernels = candidate->kernels;
-    std::ranges::move(result.recorded.triton_kernels, std::back_inserter(record.kernels));
-    const bool forbidden_tf32 = result.recorded.uses_tf32 && task->precision != Precision::kTf32;
-    record.operators = std::move(result.recorded.operators);
-    record.ops = LibraryOps(candidate->plan);
-    record.log = candidate->log;
-    if (!result.recorded.output.empty())
-      record.log =
-          CutLog(record.log + (record.log.empty() ? "" : "\n") + result.recorded.output, log_bytes);
-    const std::optional<Outcome>& failure = result.recorded.failure;
-    // The oracle reports a candidate's own failure, together with the case that caused it.
-    if (compile_only || (failure && IsInfrastructure(*failure))) {
-      record.outcome = failure.value_or(Correct{});
-      return done(std::move(record), false);
-    }
-    record.other_sizes = HasOtherSizes(*task, record.device.kind);
-    const Depth depth = record.depth;
-    const uint64_t seed = record.seed;
-    const bool times_holdout = holdout || depth >= Depth::kMeasure;
-    auto judging = std::make_shared<LaneOrder>(LaneOrder{
-        .task = task,
-        .compiled = std::move(candidate),
-        .depth = depth,
-        .seed = seed,
-        .failed_on = std::move(failed_on),
-        .profile = profile,
-        .look = std::move(look),
-        .baselines = std::move(baselines),
-        .holdout = holdout,
-        .extra = extra,
-        .only_case = only_case,
-        .library_steps = !record.ops.empty() || !record.operators.empty(),
-        .recorded = std::move(result.recorded.cases),
-        .recorder = std::move(result.recorder),
-        .done = [log_bytes, resized, listed, task, times_holdout, forbidden_tf32,
-                 record = std::move(record),
-                 done = std::move(done)](EvaluateReply reply, std::optional<GpuState> gpu) mutable {
-          record.outcome = std::move(reply.outcome);
-          // A candidate's choice of sizes must not fail a whole run.
-          if (const auto* trouble = std::get_if<Infrastructure>(&record.outcome);
-              resized && trouble != nullptr && trouble->kind == InfrastructureKind::kBadTask)
-            record.outcome = RefusedSizes("at others, " + trouble->detail);
-          MarkResized(listed->host_cases, task->host_cases, times_holdout, record.outcome);
-          record.verified = reply.verified;
-          std::ranges::move(reply.skipped_checks, std::back_inserter(record.device.skipped_checks));
-          record.operator_time_share = reply.operator_time_share;
-          record.kernel_share = reply.kernel_share;
-          record.failed_on = std::move(reply.failed_on);
-          record.profile = std::move(reply.profile);
-          record.tuned = std::move(reply.tuned);
-          CompleteTritonRecord(record);
-          if (gpu && gpu->hold != ClockHold::kUnverified)
-            record.device.clock_mode = ClockMode::kLocked;
-          record.gpu = std::move(gpu);
-          record.stages.insert(record.stages.end(), reply.stages.begin(), reply.stages.end());
-          record.log = CutLog(record.log + reply.log, log_bytes);
-          done(std::move(record), forbidden_tf32);
-        }});
-    if (!resized || failure || judging->baselines.empty()) return lane->Submit(std::move(*judging));
-    // The new train case needs its own packages. The oracle lists those that it lacks as missing.
-    packages->Prepare(*judging->task, device, judging->baselines, times_holdout,
-                      [lane, judging](const Status&) { lane->Submit(std::move(*judging)); });
-  };
-  preparer->Submit(std::move(prepare), std::move(compiled));
+  if (order.seed == 0)
+    order.seed =
+        seeds->Next(fmt::format("{} {}", Sha256Hex(order.candidate), ToString(order.depth)));
+  sequences->Submit(
+      {.sequence = {std::move(order),
+                    {devices[index], options.allow_direct, options.limits.log_bytes}},
+       .done = [done = std::move(done)](EvaluationEnded ended) { done(std::move(ended.record)); },
+       .lane = lanes[index].get(),
+       .baselines = builder.get()});
 }
 
 }  // namespace warpsmith

@@ -10,8 +10,8 @@
 #include "common/runtime/install.h"
 #include "common/runtime/python_command.h"
 #include "common/runtime/sha256.h"
+#include "evaluator/shell/ask_for_json.h"
 #include "evaluator/shell/build_request.h"
-#include "evaluator/shell/line_process.h"
 
 namespace warpsmith {
 namespace {

@@ -130,14 +130,4 @@ void TritonBuilder::CompileWithin(Duration limit, const std::vector<TritonKernel
   wait();
 }
 
-void CompleteTritonRecord(Evaluation& record) {
-  std::erase_if(record.kernels, [&](const KernelInfo& kernel) {
-    const auto is_picked = [&](const TunedKernel& tuned) {
-      return kernel.name == TunedKernelName(tuned.kernel, tuned.config);
-    };
-    return kernel.triton && kernel.name.ends_with(']') && !record.tuned.empty() &&
-           std::ranges::none_of(record.tuned, is_picked);
-  });
-}
-
 }  // namespace warpsmith

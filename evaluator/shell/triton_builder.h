@@ -59,7 +59,4 @@ class TritonBuilder {
   bool uses_tf32_ = false;
 };
 
-// Drops the kernels of configurations that were not picked from a finished record.
-void CompleteTritonRecord(Evaluation& record);
-
 }  // namespace warpsmith

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "common/model/outcomes/outcome.h"
-#include "evaluator/shell/compiled.h"
+#include "evaluator/core/compiled.h"
 #include "tests/support/like_an_h200.h"
 
 namespace warpsmith {
@@ -86,10 +86,10 @@ TEST(TritonBuilder, PastItsLimitCompilesUntunedKernelsAndOneConfigurationThatFit
 }
 
 TEST(TritonBuilder, SkipsAConfigurationOnlyForAnErrorOfPtxas) {
-  for (const std::string log : {"PTXASError: PTXAS error: ptxas raised SIGSEGV", "line 3: error"}) {
+  for (const Cause cause : {Cause::kPtxas, Cause::kOther}) {
     const auto submit = [&](const CompileOrder& order, const auto& done) {
       const TritonKernel kernel = order.triton.value_or(TritonKernel{});
-      if (kernel.ir == "0") return done(CompileDone{Outcome(CompileError{log})});
+      if (kernel.ir == "0") return done(CompileDone{Outcome(CompileError{"PTXASError: ", cause})});
       done(CompileDone{std::make_shared<const CompiledCandidate>(FakeCubinOf(kernel))});
     };
     RecordedCase recorded = CaseWithKernels(LikeAnH200(), 2);
@@ -99,7 +99,7 @@ TEST(TritonBuilder, SkipsAConfigurationOnlyForAnErrorOfPtxas) {
     TritonBuilder({.submit = submit, .device = LikeAnH200()},
                   std::make_shared<const CompiledCandidate>())
         .Build(recorded);
-    EXPECT_EQ(recorded.failure.has_value(), log.starts_with("line")) << log;
+    EXPECT_EQ(recorded.failure.has_value(), cause == Cause::kOther);
   }
 }
 
@@ -139,16 +139,6 @@ TEST(CheckReply, HoldsATritonKernelToItsRequest) {
     lie(compiled);
     EXPECT_NE(CheckReply(request, {.result = compiled}), "");
   }
-}
-
-TEST(CompleteTritonRecord, KeepsThePickedConfiguration) {
-  Evaluation record{.kernels = {{.name = "k[B=1]", .triton = TritonLayout{}},
-                                {.name = "k[B=2]", .triton = TritonLayout{}},
-                                {.name = "plain", .triton = TritonLayout{}}},
-                    .tuned = {{.kernel = "k", .config = "B=2"}}};
-  CompleteTritonRecord(record);
-  ASSERT_EQ(record.kernels.size(), 2U);
-  EXPECT_EQ(record.kernels[0].name, "k[B=2]");
 }
 
 }  // namespace

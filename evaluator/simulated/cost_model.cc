@@ -8,9 +8,9 @@
 #include <string>
 
 #include "common/base/random.h"
+#include "common/model/candidates/candidate.h"
 #include "common/suite/expression.h"
 #include "common/suite/plan_file.h"
-#include "evaluator/source/form.h"
 
 namespace warpsmith {
 namespace {

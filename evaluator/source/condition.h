@@ -4,7 +4,7 @@
 #include <optional>
 #include <span>
 
-#include "evaluator/source/lexer.h"
+#include "common/model/candidates/lexer.h"
 
 namespace warpsmith {
 

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "evaluator/source/lexer.h"
+#include "common/model/candidates/lexer.h"
 
 namespace warpsmith {
 namespace {

@@ -4,25 +4,12 @@
 
 #include <algorithm>
 
+#include "common/model/candidates/file_sections.h"
+
 namespace warpsmith {
 namespace {
 
 constexpr size_t kMaxFileNameBytes = 200;
-
-bool IsPathCharacter(char c) {
-  return IsWordCharacter(c) || c == '.' || c == '/' || c == '-' || c == '+';
-}
-
-// Returns the name in a line that starts a file. A comment that goes on in prose starts none.
-std::optional<std::string_view> MarkedName(std::string_view line) {
-  if (!line.starts_with("// file:") && !line.starts_with("# file:")) return std::nullopt;
-  line.remove_prefix(line.find(':') + 1);
-  const size_t begin = line.find_first_not_of(" \t\r");
-  if (begin == std::string_view::npos) return std::nullopt;
-  line = line.substr(begin, line.find_last_not_of(" \t\r") + 1 - begin);
-  if (!std::ranges::all_of(line, IsPathCharacter)) return std::nullopt;
-  return line;
-}
 
 // Resolves `.` and `..`. Returns nothing for a path that is absolute or leaves the root.
 std::optional<std::string> NormalizePath(std::string_view path) {
@@ -47,36 +34,28 @@ std::optional<std::string> NormalizePath(std::string_view path) {
 Result<SourceFiles> SourceFiles::Split(std::string_view source, TokenStore& store) {
   source = store.Keep(std::string(source));
   SourceFiles split;
-  split.files_.push_back({"candidate.cu", 1, {}});
-  size_t begin = 0;
-  const auto finish_file = [&](size_t end) {
-    SourceFile& file = split.files_.back();
-    file.tokens = Lex(source.substr(begin, end - begin), store, file.first_line);
-  };
-  for (size_t at = 0; at < source.size();) {
-    const size_t end = std::min(source.find('\n', at), source.size());
-    split.lines_.push_back(source.substr(at, end - at));
-    const int line = static_cast<int>(split.lines_.size());
-    if (const auto marked = MarkedName(split.lines_.back())) {
-      finish_file(at);
-      if (begin == 0 && split.files_.back().tokens.empty()) split.files_.clear();
-      const auto reject = [&](std::string_view why) {
-        return Fail(ErrorCode::kInvalidInput, fmt::format("line {}: {}", line, why));
-      };
-      const auto name = NormalizePath(*marked);
-      if (!name || name->empty() || name->size() > kMaxFileNameBytes)
-        return reject(fmt::format("a file's name must be a relative path of at most {} characters",
-                                  kMaxFileNameBytes));
-      if (std::ranges::count(split.files_, *name, &SourceFile::name) != 0)
-        return reject(fmt::format("there is already a file {}", *name));
-      if (split.files_.size() == kMaxSourceFiles)
-        return reject(fmt::format("a candidate may have at most {} files", kMaxSourceFiles));
-      split.files_.push_back({*name, line + 1, {}});
-      begin = std::min(end + 1, source.size());
-    }
-    at = end + 1;
+  for (size_t at = 0; at < source.size(); at += split.lines_.back().size() + 1)
+    split.lines_.push_back(source.substr(at, source.find('\n', at) - at));
+  const std::vector<FileSection> sections = SplitFiles(source, /*starts_in_python=*/false);
+  Tokens leading = Lex(sections[0].text, store);
+  if (!leading.empty() || sections.size() == 1)
+    split.files_.push_back({"candidate.cu", 1, std::move(leading)});
+  int line = 0;  // This is the line of the marker.
+  for (size_t i = 1; i < sections.size(); ++i) {
+    line += static_cast<int>(std::ranges::count(sections[i - 1].text, '\n')) + 1;
+    const auto reject = [&](std::string_view why) {
+      return Fail(ErrorCode::kInvalidInput, fmt::format("line {}: {}", line, why));
+    };
+    const auto name = NormalizePath(sections[i].name);
+    if (!name || name->empty() || name->size() > kMaxFileNameBytes)
+      return reject(fmt::format("a file's name must be a relative path of at most {} characters",
+                                kMaxFileNameBytes));
+    if (std::ranges::count(split.files_, *name, &SourceFile::name) != 0)
+      return reject(fmt::format("there is already a file {}", *name));
+    if (split.files_.size() == kMaxSourceFiles)
+      return reject(fmt::format("a candidate may have at most {} files", kMaxSourceFiles));
+    split.files_.push_back({*name, line + 1, Lex(sections[i].text, store, line + 1)});
   }
-  finish_file(source.size());
   return split;
 }
 

@@ -1,5 +1,4 @@
-// The files of a candidate. A line `// file: NAME` or `# file: NAME` starts a file, and the text
-// before the first such line is candidate.cu. Pure.
+// The tokens of a CUDA candidate's files. The text before the first marker is candidate.cu. Pure.
 //
 // All errors of this directory use two codes. kInvalidInput is the message of a Rejected outcome,
 // and kCorrupt is the log of a CompileError.
@@ -11,7 +10,7 @@
 #include <vector>
 
 #include "common/base/result.h"
-#include "evaluator/source/lexer.h"
+#include "common/model/candidates/lexer.h"
 
 namespace warpsmith {
 

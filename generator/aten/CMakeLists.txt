@@ -3,7 +3,7 @@ warpsmith_library(generator_aten
        reductions.cc sources.cc trace_reader.cc views.cc
   DEPS generator_fusion json suite model base fmt::fmt)
 warpsmith_library(graph_tracer
-  SRCS shell/default_kernels.cc shell/graph_tracer.cc shell/tracer_process.cc
+  SRCS shell/default_kernels.cc shell/graph_tracer.cc
   DEPS generator_aten runtime)
 add_dependencies(warpsmith_graph_tracer python_package)
 warpsmith_test(generator_aten_test SRCS lower_aten_test.cc DEPS generator_aten)

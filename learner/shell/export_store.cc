@@ -8,6 +8,7 @@
 #include "common/runtime/files.h"
 #include "common/runtime/log.h"
 #include "common/runtime/python_command.h"
+#include "common/runtime/run_to_end.h"
 #include "common/runtime/transferred_folder.h"
 #include "learner/shell/model_export.h"
 
@@ -65,13 +66,12 @@ Status WriteModelWithEngine(const std::filesystem::path& weights, const std::fil
   SubprocessOptions command = EngineCommand("export", {weights, out});
   if (merge) command.argv.emplace_back("--merge");
   command.stdout_path = "/dev/null";
-  command.stderr_path = out.parent_path() / "errors";
-  ASSIGN_OR_RETURN(Subprocess child, Subprocess::Start(command));
-  std::optional<ExitReport> exit;
-  while (!(exit = child.Wait(std::chrono::milliseconds(100))))
-    if (stop.stop_requested()) return Fail(ErrorCode::kInternal, "the export was stopped");
+  const auto exit =
+      RunToEnd(command, {.capture = {2}, .stop = [&] { return stop.stop_requested(); }});
+  if (stop.stop_requested()) return Fail(ErrorCode::kInternal, "the export was stopped");
+  if (!exit) return tl::unexpected(exit.error());
   if (exit->status == 0) return {};
-  std::string errors = ReadFile(command.stderr_path).value_or("");
+  std::string errors = exit->captured.at(2);
   while (errors.ends_with('\n')) errors.pop_back();
   errors = errors.substr(errors.rfind('\n') + 1, kMaxExportErrorBytes);
   if (exit->signal != 0) errors = fmt::format("signal {}; it may lack memory", exit->signal);

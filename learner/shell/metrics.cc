@@ -5,6 +5,27 @@
 #include "common/model/episodes/trajectory.h"
 
 namespace warpsmith {
+namespace {
+
+std::string_view StateLabelOf(const LearnerRun& run) {
+  if (run.intake && run.intake->complete()) return "trained";
+  switch (run.state) {
+    case LearnerRun::State::kOpening: return "opening";
+    case LearnerRun::State::kReady: return "waiting";
+    case LearnerRun::State::kFetching: return "fetching";
+    case LearnerRun::State::kTraining:
+    case LearnerRun::State::kSaving:
+    case LearnerRun::State::kKeeping: return "training";
+    case LearnerRun::State::kUnkept:
+    case LearnerRun::State::kUnopened:
+    case LearnerRun::State::kUnsaved:
+    case LearnerRun::State::kPaused:
+    case LearnerRun::State::kFailed: break;
+  }
+  return "stuck";
+}
+
+}  // namespace
 
 void LearnerMetrics::Trained(const StepJob& job, const CheckpointDurable& report) {
   steps_.Observe(report.report.seconds);
@@ -16,13 +37,11 @@ void LearnerMetrics::Trained(const StepJob& job, const CheckpointDurable& report
 }
 
 void LearnerMetrics::Turned(TimePoint now, bool registered, const std::string& queue_problem,
-                            const std::vector<std::pair<RunId, std::string_view>>& runs) {
-  for (const auto& [run, state] : runs)
-    if (turned_ != TimePoint{}) spent_[state] += now - turned_;
+                            const LearnerRuns& runs) {
+  for (const auto& [id, run] : runs)
+    if (turned_ != TimePoint{}) spent_[StateLabelOf(*run)] += now - turned_;
   turned_ = now;
-  std::erase_if(last_, [&](const auto& entry) {
-    return std::ranges::none_of(runs, [&](const auto& run) { return run.first == entry.first; });
-  });
+  std::erase_if(last_, [&](const auto& entry) { return !runs.contains(entry.first); });
   server_.Turned([&](MetricSheet& sheet) -> std::string {
     sheet.Add("warpsmith_learner_registered", registered);
     sheet.Add("warpsmith_learner_step_seconds", steps_);

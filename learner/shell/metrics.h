@@ -5,11 +5,10 @@
 #include <map>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "common/metrics/server.h"
 #include "common/net/transport.h"
-#include "learner/shell/run_trainer.h"
+#include "learner/shell/learner_run.h"
 
 namespace warpsmith {
 
@@ -25,9 +24,8 @@ class LearnerMetrics {
   void WatchWeights(std::function<uint64_t()> sent_bytes) { sent_bytes_ = std::move(sent_bytes); }
   // A durable checkpoint holds what came of the job.
   void Trained(const StepJob& job, const CheckpointDurable& report);
-  // `runs`: those that are there, and what each does now.
   void Turned(TimePoint now, bool registered, const std::string& queue_problem,
-              const std::vector<std::pair<RunId, std::string_view>>& runs);
+              const LearnerRuns& runs);
 
  private:
   MetricsServer& server_;

@@ -8,8 +8,8 @@ warpsmith_library(agent_workspace
 # It is a library of its own, so that the policy does not link the command-line parser.
 warpsmith_library(workspace_flags SRCS workspace_flags.cc DEPS agent_workspace)
 warpsmith_library(policy_agent
-  SRCS agent_endpoint.cc agent_policy.cc agent_process.cc agent_session.cc
-  DEPS agent_workspace net)
+  SRCS agent_policy.cc agent_process.cc agent_session.cc
+  DEPS agent_workspace http_listener net)
 warpsmith_program(warpsmith-agent SRCS main.cc DEPS workspace_flags net sandbox)
 
 warpsmith_test(agent_core_test PARSES

@@ -12,6 +12,7 @@
 #include "common/runtime/log.h"
 #include "common/runtime/suspension.h"
 #include "common/wire/json.h"
+#include "policy/agent/core/request_filter.h"
 #include "policy/agent/workspace_folder.h"
 
 namespace warpsmith {
@@ -22,6 +23,15 @@ constexpr std::chrono::milliseconds kLongestSessionSleep{1000};
 // An agent may exit on a stream's last event, just before the transfer ends.
 constexpr std::chrono::seconds kStreamEndGrace{3};
 constexpr std::string_view kTimeLimitEnding = "reached its time limit";
+
+HttpListener::Options EndpointOptions() {
+  return {.max_connections = 8,
+          .max_body_bytes = 8 << 20,
+          .watches_clients = true,
+          .refusal = [](int status, const std::string& why) {
+            return HttpListener::Reply{status, AgentError(status, why).body};
+          }};
+}
 
 // No request of an agent can cause these failures. A hosted API also has 404 for an unknown item.
 bool IsServerFault(const NoModel& failure, bool trains) {
@@ -107,7 +117,8 @@ void AgentSession::Run() {
             ClassifyCallFailure(*progress.retried_status, ""),
             progress.next_attempt - std::exchange(call_->counted_until, progress.next_attempt));
       call_->has_streamed |= !progress.events.empty();
-      endpoint_->Stream(call_->source.connection, progress.headers, progress.events);
+      endpoint_->Stream(call_->source.connection, ForwardedHeaders(progress.headers),
+                        progress.events);
       if (progress.sample) OnSample(*std::move(progress.sample));
     }
     if (!started_ && question_) Move(tl::unexpected(started_.error()));
@@ -140,7 +151,7 @@ void AgentSession::Advance() {
   const TimePoint now = RunningClock().Now();
   process.Read();
   if (UniqueFd listener = process.TakeListener(); listener.valid())
-    endpoint_.emplace(std::move(listener));
+    endpoint_.emplace(std::move(listener), EndpointOptions());
   if (now > deadline_ + failures_.extension()) process.Stop(std::string(kTimeLimitEnding));
   if (trajectory_.attempts().used() >= rules_.evaluations)
     process.Stop("used all of its evaluations");
@@ -159,31 +170,34 @@ void AgentSession::Advance() {
   if (!call_ || !call_->has_streamed || now > *exited_at_ + kStreamEndGrace) Conclude();
 }
 
-void AgentSession::Route(AgentEndpoint::Request request) {
+void AgentSession::Respond(uint64_t connection, const AgentResponse& response) {
+  endpoint_->Respond(connection, {response.status, response.body,
+                                  response.is_stream ? "text/event-stream" : "application/json"});
+}
+
+void AgentSession::Route(HttpListener::Request request) {
   if (request.method == "GET" && request.path == kAttemptRoute)
-    endpoint_->Respond(request.connection,
-                       {.body = EncodeWorkspaceState(rules_, trajectory_.attempts())});
+    Respond(request.connection, {.body = EncodeWorkspaceState(rules_, trajectory_.attempts())});
   else if (request.method == "POST" && request.path.starts_with(kAttemptRoute))
     Evaluate(request);
   else if (request.method == "POST" && run_.dialect != nullptr &&
            request.path == fmt::format("/v1{}", run_.dialect->path))
     CallModel(std::move(request));
   else
-    endpoint_->Respond(request.connection, AgentError(404, "this endpoint has no such route"));
+    Respond(request.connection, AgentError(404, "this endpoint has no such route"));
 }
 
-void AgentSession::Evaluate(const AgentEndpoint::Request& request) {
+void AgentSession::Evaluate(const HttpListener::Request& request) {
   const std::string command = request.path.substr(kAttemptRoute.size());
   const bool is_query = std::ranges::count(run_.queries, command) > 0;
   if (!is_query && std::ranges::count(kAgentEvaluations, command) == 0)
-    return endpoint_->Respond(request.connection, AgentError(404, "there is no such command"));
+    return Respond(request.connection, AgentError(404, "there is no such command"));
   if (const auto known = trajectory_.queries().find(command); known != trajectory_.queries().end())
-    return endpoint_->Respond(
-        request.connection,
-        {.body = EncodeAttemptResult(known->second, rules_, trajectory_.attempts())});
+    return Respond(request.connection,
+                   {.body = EncodeAttemptResult(known->second, rules_, trajectory_.attempts())});
   Result<ToolRequest> call =
       is_query ? ToolRequest{command, "{}"} : ReadAttemptRequest(command, request.body, rules_);
-  if (!call) return endpoint_->Respond(request.connection, AgentError(400, call.error().message));
+  if (!call) return Respond(request.connection, AgentError(400, call.error().message));
   run_.has_requests = true;
   evaluating_ = request.connection;
   Move(Action(*std::move(call)));
@@ -193,17 +207,17 @@ void AgentSession::OnStep(const Step& step) {
   trajectory_.Add(step);
   const auto* call = std::get_if<ToolCall>(&step);
   if (call == nullptr || !evaluating_) return;
-  endpoint_->Respond(*std::exchange(evaluating_, {}),
-                     {.body = EncodeAttemptResult(*call, rules_, trajectory_.attempts())});
+  Respond(*std::exchange(evaluating_, {}),
+          {.body = EncodeAttemptResult(*call, rules_, trajectory_.attempts())});
 }
 
-void AgentSession::CallModel(AgentEndpoint::Request request) {
+void AgentSession::CallModel(HttpListener::Request request) {
   if (calls_counted_ >= run_.model_calls) return process_->Stop("used all of its model calls");
   const bool trains = run_.sampler->is_trained();
   auto asked = ReadAgentRequest(run_.dialect->api, request.body, trains, drops_media_);
   if (!asked) {
     LogDebug("agent_request_refused", {{"agent", run_.agent}, {"why", asked.error().message}});
-    return endpoint_->Respond(request.connection, AgentError(400, asked.error().message));
+    return Respond(request.connection, AgentError(400, asked.error().message));
   }
   run_.has_requests = true;
   ModelRequest prompt =
@@ -235,7 +249,8 @@ void AgentSession::CallModel(AgentEndpoint::Request request) {
     };
   run_.sampler->Send(
       {question_->id, question_->oldest_version, replicas_, std::move(prompt), run_.dialect,
-       request.api_headers, std::move(observer), cached_replica_, question_->exact_version},
+       ForwardedHeaders(request.headers), std::move(observer), cached_replica_,
+       question_->exact_version},
       [post](Result<ModelSampler::Sample> sample) {
         post([&](Mailbox::CallProgress& progress) { progress.sample = std::move(sample); });
       });
@@ -282,11 +297,11 @@ void AgentSession::OnFailure(OpenCall call, const ModelAnswer& answer) {
     endpoint_->EndStream(connection,
                          failure.status / 100 == 2 || std::holds_alternative<ModelReply>(answer));
   else if (kind == CallFailure::kContextLength)
-    endpoint_->Respond(connection, ContextLengthError(failure.why));
+    Respond(connection, ContextLengthError(failure.why));
   else if (failure.status / 100 == 4 && !failure.body.empty())
-    endpoint_->Respond(connection, {.status = failure.status, .body = failure.body});
+    Respond(connection, {.status = failure.status, .body = failure.body});
   else
-    endpoint_->Respond(connection, AgentError(failure.status / 100 == 4 ? 400 : 502, failure.why));
+    Respond(connection, AgentError(failure.status / 100 == 4 ? 400 : 502, failure.why));
 }
 
 void AgentSession::OnReply(const OpenCall& call, ModelReply reply,
@@ -322,16 +337,16 @@ void AgentSession::OnReply(const OpenCall& call, ModelReply reply,
                                                       run_.sampler->context().tokens())) {
     if (call.has_streamed) return;
     failures_.CallEnded(CallFailure::kContextLength);
-    return endpoint_->Respond(connection, ContextLengthError(fmt::format(
-                                              "This model's maximum context length is {} tokens.",
-                                              run_.sampler->context().tokens())));
+    return Respond(connection, ContextLengthError(
+                                   fmt::format("This model's maximum context length is {} tokens.",
+                                               run_.sampler->context().tokens())));
   }
   failures_.CallEnded(move.stop == GenerationStop::kLength ? CallFailure::kReplyLimit
                                                            : CallFailure::kNone);
   if (*lacks_parser) failures_.CallEnded(CallFailure::kServerError);
   Move(trajectory_.ModelCall(std::move(move)));
   if (!call.has_streamed)
-    endpoint_->Respond(connection, ResponseForAgent(run_.dialect->api, body, call.request.streams));
+    Respond(connection, ResponseForAgent(run_.dialect->api, body, call.request.streams));
 }
 
 void AgentSession::Conclude() {

@@ -16,11 +16,12 @@
 #include <thread>
 #include <vector>
 
+#include "common/net/http_listener.h"
 #include "common/serving/core/text_calls.h"
-#include "policy/agent/agent_endpoint.h"
 #include "policy/agent/agent_launch.h"
 #include "policy/agent/agent_process.h"
 #include "policy/agent/core/agent_request.h"
+#include "policy/agent/core/agent_response.h"
 #include "policy/agent/core/agent_trajectory.h"
 #include "policy/agent/core/attempt_routes.h"
 #include "policy/agent/core/harness_failure.h"
@@ -65,7 +66,7 @@ class AgentSession {
  private:
   struct Mailbox;
   struct OpenCall {
-    AgentEndpoint::Request source;
+    HttpListener::Request source;
     AgentRequest request;
     uint64_t number = 0;        // Mail about a call that was dropped has another number.
     TimePoint counted_until{};  // The time before this counts as a wait, or precedes the call.
@@ -77,10 +78,11 @@ class AgentSession {
   void StartAgent();
   void Wait();
   void Advance();
-  void Route(AgentEndpoint::Request request);
-  void Evaluate(const AgentEndpoint::Request& request);
+  void Route(HttpListener::Request request);
+  void Evaluate(const HttpListener::Request& request);
   void OnStep(const Step& step);
-  void CallModel(AgentEndpoint::Request request);
+  void CallModel(HttpListener::Request request);
+  void Respond(uint64_t connection, const AgentResponse& response);
   void DropCall();
   void OnSample(Result<ModelSampler::Sample> sample);
   void OnFailure(OpenCall call, const ModelAnswer& answer);
@@ -102,7 +104,7 @@ class AgentSession {
   std::optional<AgentProcess> process_;
   Status started_;
   std::optional<TimePoint> exited_at_;
-  std::optional<AgentEndpoint> endpoint_;
+  std::optional<HttpListener> endpoint_;
   std::optional<AskMove> question_;
   std::optional<OpenCall> call_;
   std::optional<uint64_t> evaluating_;  // This connection waits for a verdict.

@@ -7,12 +7,12 @@
 #include <utility>
 
 #include "common/base/parse.h"
+#include "common/model/candidates/file_sections.h"
 #include "common/model/candidates/source_locations.h"
 #include "common/model/episodes/agent_steps.h"
 #include "common/runtime/files.h"
 #include "common/serving/core/reply_json.h"
 #include "common/suite/candidate_files.h"
-#include "common/suite/imported_files.h"
 #include "policy/agent/core/sweep.h"
 #include "policy/agent/workspace_folder.h"
 

@@ -1,10 +1,10 @@
 #include "policy/agent/workspace_folder.h"
 
-#include <algorithm>
+#include <span>
 #include <string_view>
 
+#include "common/model/candidates/file_sections.h"
 #include "common/runtime/files.h"
-#include "common/suite/python_file.h"
 
 namespace warpsmith {
 namespace {
@@ -26,16 +26,14 @@ WorkspaceFiles RecordCopies(const std::string& main_file, const AttemptLog& atte
   return files;
 }
 
-// Returns the path in a line `// file: kernels/NAME`, or "". The agent has written the line.
-std::string_view KernelFileOfLine(std::string_view line) {
-  constexpr std::string_view kMarker = "// file: ";
-  if (!line.starts_with(kMarker) || !line.ends_with('\n')) return "";
-  const std::string_view path = line.substr(kMarker.size(), line.size() - kMarker.size() - 1);
-  const bool is_plain = std::ranges::all_of(path, [](char c) { return c > ' ' && c <= '~'; });
-  return is_plain && path.starts_with("kernels/") && !path.ends_with('/') &&
-                 path.find("..") == std::string_view::npos
-             ? path
-             : "";
+// The agent has written the marker, so its path may lead anywhere.
+bool IsKernelFile(const FileSection& file) {
+  return file.marker.starts_with("//") && file.name.starts_with("kernels/") &&
+         !file.name.ends_with('/') && file.name.find("..") == std::string_view::npos;
+}
+
+bool IsJoinedPython(std::string_view source) {
+  return source.starts_with('#') && !MarkedFileName(source).empty();
 }
 
 }  // namespace
@@ -66,16 +64,12 @@ Status WriteRecordCopies(const std::filesystem::path& folder, const std::string&
 WorkspaceFiles FilesOfKernel(const std::string& main_file, const AttemptLog::Kernel& kernel) {
   const std::string extension = ExtensionOfKernel(main_file, kernel);
   std::string name = main_file.ends_with(extension) ? main_file : "kernel" + extension;
-  std::string_view rest = kernel.source;
-  if (!rest.starts_with("# file: ")) return {{name, kernel.source}};
-  WorkspaceFiles files;
-  for (bool is_first = true; !rest.empty(); is_first = false) {
-    const std::string_view line = rest.substr(0, std::min(rest.find('\n'), rest.size() - 1) + 1);
-    rest.remove_prefix(line.size());
-    if (const std::string_view next = KernelFileOfLine(line); !next.empty())
-      files[name = next];
-    else if (!is_first)
-      files[name] += line;
+  if (!IsJoinedPython(kernel.source)) return {{name, kernel.source}};
+  const std::vector<FileSection> sections = SplitFiles(kernel.source, /*starts_in_python=*/true);
+  WorkspaceFiles files{{name, std::string(sections[1].text)}};
+  for (const FileSection& file : std::span(sections).subspan(2)) {
+    if (IsKernelFile(file)) name = file.name;
+    files[name].append(IsKernelFile(file) ? "" : file.marker).append(file.text);
   }
   return files;
 }
@@ -84,8 +78,8 @@ WorkspaceFiles ResumedFiles(const std::string& main_file, const AttemptLog& atte
   WorkspaceFiles files = RecordCopies(main_file, attempts);
   // The joined source is a valid main file, and has no path that could fail to be written.
   if (const auto answer = attempts.Answer())
-    files.merge(answer->source.starts_with("# file: ") ? WorkspaceFiles{{main_file, answer->source}}
-                                                       : FilesOfKernel(main_file, *answer));
+    files.merge(IsJoinedPython(answer->source) ? WorkspaceFiles{{main_file, answer->source}}
+                                               : FilesOfKernel(main_file, *answer));
   return files;
 }
 

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/model/candidates/candidate.h"
 #include "common/model/candidates/reply.h"
-#include "common/model/candidates/triton_source.h"
 #include "common/model/runs/policy_kind.h"
 #include "common/runtime/log.h"
 #include "common/serving/core/special_tokens.h"

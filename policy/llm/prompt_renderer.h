@@ -8,8 +8,7 @@
 #include <string_view>
 
 #include "common/base/result.h"
-#include "common/base/unique_fd.h"
-#include "common/runtime/subprocess.h"
+#include "common/runtime/line_process.h"
 
 namespace warpsmith {
 
@@ -17,7 +16,7 @@ namespace warpsmith {
 class PromptRenderer {
  public:
   // `folder`: templates that count before those that ship; empty: none.
-  explicit PromptRenderer(std::filesystem::path folder) : folder_(std::move(folder)) {}
+  explicit PromptRenderer(const std::filesystem::path& folder);
 
   // `data`: a JSON object (core/prompt_data.h). kInvalidInput: what is wrong with the template, and
   // where; kMissing: no Python with Jinja; kTimeout: a template that does not end.
@@ -27,13 +26,7 @@ class PromptRenderer {
   static Result<std::string> PreludePage();
 
  private:
-  Status Start();
-  Result<std::string> Exchange(const std::string& line);
-
-  const std::filesystem::path folder_;
-  Subprocess child_;
-  UniqueFd socket_;
-  std::string read_;  // behind the last line
+  LineProcess child_;
 };
 
 }  // namespace warpsmith

@@ -21,7 +21,8 @@ from torch import nn
 from torch.utils._pytree import tree_leaves
 from torch.utils.checkpoint import checkpoint
 
-from warpsmith.backend import internals, kernel_calls
+from warpsmith.backend import kernel_calls
+from warpsmith.backend.internals import dynamo, inductor
 from warpsmith.optimizer import search_process
 
 RANKS = 2
@@ -135,8 +136,8 @@ def differences(seed, store, rank=0):
     torch.compiler.reset()
     before = kernel_calls()
     with (
-        internals.isolated(),
-        internals.inductor_config.patch(fallback_random=True),
+        dynamo.isolated(),
+        inductor.inductor_config.patch(fallback_random=True),
         mock.patch.object(dist, "_DEFAULT_FIRST_BUCKET_BYTES", BUCKET_BYTES),
         warnings.catch_warnings(),
     ):

@@ -112,7 +112,8 @@ class Case:
         return {
             "problem": self.problem,
             "binding": binding.to_json(),
-            "solution": solution,
+            "main_file": "solution.py",
+            "files": {"solution.py": solution},
             "request": request,
             "compiled": compiled,
         }

@@ -19,8 +19,9 @@ from torch import nn
 from torch.testing import assert_close
 
 from warpsmith import dropin
-from warpsmith.backend import dispatch, internals, kernel_calls, modules
+from warpsmith.backend import dispatch, kernel_calls, modules
 from warpsmith.backend.capture import call_with, capture
+from warpsmith.backend.internals import dynamo, effects, inductor
 from warpsmith.backend.store import Entry, Store
 from warpsmith.execution.plan import float32_precision
 from warpsmith.optimizer.ranges import SizeRange
@@ -32,7 +33,7 @@ pytestmark = pytest.mark.filterwarnings("error:.*Warpsmith")
 @pytest.fixture(autouse=True)
 def fresh_state():
     torch.manual_seed(0)
-    with internals.isolated():
+    with dynamo.isolated():
         yield
 
 
@@ -96,7 +97,7 @@ def test_sorting_keeps_the_order_of_random_operations():
     first, second = (graph.call_function(torch.rand_like, (x,)) for _ in range(2))
     first.args = (region := graph.call_function(torch.tanh, (x,)),)
     output = graph.output((first, second))
-    internals.sort_topologically(graph, [first, second])
+    inductor.sort_topologically(graph, [first, second])
     assert list(graph.nodes) == [x, region, first, second, output]
 
 
@@ -377,7 +378,7 @@ def test_attention_is_random_only_with_dropout(dropout):
         return nn.functional.scaled_dot_product_attention(x, x, x, dropout_p=dropout)
 
     def backend(graph, inputs):
-        found.append(internals.side_effects(graph, inputs))
+        found.append(effects.side_effects(graph, inputs))
         return graph.forward
 
     found = []

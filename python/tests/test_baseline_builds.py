@@ -56,6 +56,12 @@ def test_a_crash_or_a_timeout_ends_only_its_own_build(tmp_path, monkeypatch, tor
     }
 
 
+def test_no_build_patches_an_untested_pytorch(tmp_path, torch_is):
+    torch_is('__version__ = "2.110.0+cu130"')
+    [error] = serve(tmp_path, 0, lock=str(tmp_path / "GPU-1")).values()
+    assert error.endswith("untested on PyTorch 2.110; install PyTorch 2.11")
+
+
 def test_a_build_holds_the_gpus_lock_except_while_the_compiler_runs(tmp_path, torch_is):
     torch_is(f"""
 import fcntl, sys, types
@@ -74,7 +80,7 @@ def build(*_):
     builder._run_compile_cmd("g++", ".")
     sys.exit(" ".join([*seen, state()]))
 
-seen, cuda = [state()], mock.Mock()
+seen, cuda, __version__ = [state()], mock.Mock(), "2.11.0"
 builder = types.SimpleNamespace(_run_compile_cmd=lambda *_: seen.append(state()))
 sys.modules["torch._inductor"] = types.SimpleNamespace(cpp_builder=builder)
 sys.modules["compile"].generated_code = build

@@ -9,12 +9,13 @@ from random_modules import SCALAR_VALUES, ScalarUser
 from torch.testing import assert_close
 
 from warpsmith import dropin
-from warpsmith.backend import compilation, internals
+from warpsmith.backend import compilation
+from warpsmith.backend.internals import dynamo
 
 
 @pytest.fixture(autouse=True)
 def fresh_state():
-    with internals.isolated():
+    with dynamo.isolated():
         yield
 
 
@@ -34,7 +35,7 @@ def test_gradients_follow_an_integer_that_pytorch_cannot_keep_symbolic(use):
         return result, torch.autograd.grad(result.sum(), x)
 
     def backend(graph, inputs):
-        internals.note_frame()
+        dynamo.note_frame()
         return compilation.run_eagerly(
             graph, inputs, lambda one, _: compilation.eager_function(one)
         )
@@ -56,7 +57,7 @@ def test_a_float_becomes_a_constant_only_where_a_tensor_cannot_replace_it(use, g
         return compilation.eager_function(graph)
 
     def backend(graph, inputs):
-        internals.note_frame()
+        dynamo.note_frame()
         return compilation.run_eagerly(graph, inputs, build)
 
     module, x = ScalarUser(torch.nn.Identity(), use, "argument"), torch.randn(4, 4)

@@ -6,8 +6,9 @@ from torch.nn import functional
 from torch.testing import assert_close
 from torch.utils.checkpoint import checkpoint
 
-from warpsmith.backend import capture, compilation, internals
+from warpsmith.backend import capture, compilation
 from warpsmith.backend.compiler import Compiler
+from warpsmith.backend.internals import dynamo, inductor
 from warpsmith.dropin import module as dropin
 
 # The trace of each of these omits a copy of its gradient, if the fake gradient is contiguous.
@@ -21,7 +22,7 @@ READING_STRIDES = {
 
 @pytest.fixture(autouse=True)
 def fresh_state():
-    with internals.isolated():
+    with dynamo.isolated():
         yield
 
 
@@ -39,7 +40,7 @@ def behind_an_elu(name):
 @pytest.mark.parametrize("name", READING_STRIDES)
 def test_an_operator_gets_its_traced_layout(name, dynamic):
     def backend(graph, inputs):
-        internals.note_frame()
+        dynamo.note_frame()
         return compilation.run_eagerly(graph, inputs, Compiler([], compile=False)._eager_function)
 
     torch.manual_seed(0)
@@ -90,7 +91,7 @@ def test_a_16_bit_maximum_finds_its_elements(dtype):
     backend = Compiler([], compile=True)
     torch.manual_seed(0)
     x = torch.randn(len(EXTREMES), 16, 33, dtype=dtype, requires_grad=True)
-    with internals.without_autograd_cache():
+    with inductor.without_autograd_cache():
         found = gradient(torch.compile(function, backend=backend, fullgraph=True), x)
     assert_close(found, gradient(function, x), atol=0.02, rtol=0.02)
 

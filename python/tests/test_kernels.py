@@ -40,7 +40,7 @@ def test_a_plan_reckons_as_the_programs_do():
     assert values("ceil_div(rows, 32), min(rows, 8) * 2, -7 / 2, -7 % 2", names) == [3, 16, -3, -1]
     assert values(["x", "rows + 1", "1e-5"], names) == ["the tensor", 66, 1e-5]
     for hostile in ("__import__('os')", "x.data", "rows ** 9", "cols"):
-        with pytest.raises(ValueError, match="is undefined"):
+        with pytest.raises(ValueError, match="unexpected|is undefined"):
             values(hostile, names)
 
 

@@ -11,8 +11,9 @@ import torch
 from module_results import example_without_near_ties, first_difference, infer, train
 from random_modules import RandomModule, RandomScalarUser
 
-from warpsmith.backend import internals, kernel_calls
+from warpsmith.backend import kernel_calls
 from warpsmith.backend.capture import capture
+from warpsmith.backend.internals import dynamo
 from warpsmith.backend.store import Store
 from warpsmith.optimizer.options import Options
 from warpsmith.optimizer.progress import Progress
@@ -73,7 +74,7 @@ def check(seeds, folder, make=RandomModule):
     fill_store(store, seeds, make)
     for seed in seeds:
         before = kernel_calls()
-        with internals.isolated():
+        with dynamo.isolated():
             wrong += differences(seed, store, make)
         with_kernels += kernel_calls() > before
     assert not wrong, "\n".join(wrong)

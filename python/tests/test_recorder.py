@@ -48,8 +48,14 @@ def record(server, case, text):
     return recording
 
 
+def collected(server, text, other_files=()):
+    message = problem().message(text, compiled=False)
+    message["files"].update(other_files)
+    return server.ask(message)[1]
+
+
 def sources(server, text):
-    return server.ask(problem().message(text, compiled=False))[1]["sources"]
+    return "\n".join(collected(server, text)["sources"].values())
 
 
 def kinds(recording):
@@ -326,9 +332,9 @@ LOAD = "from torch.utils.cpp_extension import load, load_inline\n"
 
 def test_collects_sources_with_the_lines_of_the_python_file(server):
     call = "load_inline('e', 'int f();', '''\nint f() {}''', extra_cuda_cflags=['-DA'])\n"
-    lines = sources(server, solution(before=LOAD + call)).splitlines()
-    assert lines[lines.index("// file: e/cuda.cu") + 4] == "int f() {}"
-    assert lines[-1] == "// nvcc-options: -DA"
+    reply = collected(server, solution(before=LOAD + call))
+    assert reply["sources"]["e/cuda.cu"].splitlines()[3] == "int f() {}"
+    assert reply["options"] == "-DA"
 
 
 def test_renames_what_two_extensions_define_and_finds_late_ones(server):
@@ -349,9 +355,9 @@ def test_collects_sources_from_written_files(server):
         with open(os.path.join(folder, 'k.h'), 'w') as file: file.write('int header;')
         load('e', [folder / 'k.cu'])
     """)
-    lines = sources(server, solution(before=LOAD + before)).split("\n")
-    expected = ["// file: e/k.h", "int header;", "// file: e/k.cu", "int kernel;"]
-    assert [line for line in lines if line] == expected
+    files = collected(server, solution(before=LOAD + before))["sources"]
+    expected = {"e/k.h": "int header;", "e/k.cu": "int kernel;"}
+    assert {path: text.strip() for path, text in files.items()} == expected
 
 
 def test_a_solution_may_write_its_sources_to_pytorchs_build_directory(server):
@@ -377,16 +383,12 @@ def test_a_solution_finds_the_programs_that_would_build_it(server):
 
 
 def test_collects_the_layout_of_cuda_agent(server):
-    text = (
-        "// file: binding.cpp\nfixed\n"
-        '// file: kernels/k_binding.cpp\n#include "../binding_registry.h"\nint binding;\n'
-        f"# file: model_new.py\n{solution(before='import cuda_extension' + chr(10))}"
-    )
-    expected = (
-        "// file: kernels/k_binding.cpp\n#include <warpsmith_agent_registry.h>\nint binding;\n"
-        "\n// nvcc-options: --use_fast_math\n"
-    )
-    assert sources(server, text) == expected
+    binding = "kernels/k_binding.cpp"
+    files = {"binding.cpp": "fixed\n", binding: '#include "../binding_registry.h"\nint binding;\n'}
+    assert collected(server, solution(before="import cuda_extension\n"), files) == {
+        "sources": {binding: "#include <warpsmith_agent_registry.h>\nint binding;\n"},
+        "options": "--use_fast_math",
+    }
 
 
 EXTENSION = f"""{LOAD}ext = load_inline('ext', r'''

@@ -17,6 +17,7 @@ def point(task, episode, outcome, speedup=0.0):
     return {**where, "outcome": outcome, "speedup": speedup, "reward": reward}
 
 
+# common/model/scores/scores_test.cc expects the same pass@k and fast_p of these points.
 POINTS = [
     point("a", 0, "rejected"),
     point("a", 0, "correct", 8.0),
@@ -32,12 +33,12 @@ def test_masked_evaluations_do_not_count():
     scores = scores_of(POINTS, k=2, p=1.0)
     assert (scores.evaluations, scores.reward, scores.correct_rate) == (6, 0, 0.5)
     assert scores.speedup == pytest.approx(2)
-    assert scores.fast_p == pytest.approx(2 / 6)
+    assert scores.fast_p == pytest.approx((1 / 3 + 1 / 2) / 2)
     assert scores.pass_at_k == pytest.approx((2 / 3 + 1) / 2)
+    assert scores_of(POINTS, k=3).pass_at_k == 1
 
 
 def test_undefined_scores_are_none():
-    assert scores_of(POINTS, k=3).pass_at_k is None
     assert scores_of(POINTS[:1]).speedup is None
     with pytest.raises(ValueError, match="no evaluation"):
         scores_of([point("a", 0, "infrastructure")])
@@ -48,7 +49,7 @@ def test_scores_over_compile_cover_the_kernels_that_were_timed_beside_it():
     timed = [{**point("a", 0, "correct", 4.0), "speedup_compile": one} for one in (8.0, 0.5, 0.0)]
     scores = scores_of([*timed, point("a", 1, "rejected"), point("a", 2, "infrastructure")])
     assert scores.speedup_compile == pytest.approx(2)
-    assert scores.fast_p_compile == 1 / 4
+    assert scores.fast_p_compile == 1 / 2
 
 
 def test_the_validation_table_has_intervals_and_shows_rounds_without_them(monkeypatch, capsys):

@@ -15,7 +15,8 @@ from torch.testing import assert_close
 from torch.utils.checkpoint import checkpoint
 
 from warpsmith import compile_backend
-from warpsmith.backend import description, internals, kernel_calls
+from warpsmith.backend import description, kernel_calls
+from warpsmith.backend.internals import dynamo
 from warpsmith.optimizer import search_process
 from warpsmith.optimizer.graph_calls import capture_graphs
 
@@ -24,7 +25,7 @@ from warpsmith.optimizer.graph_calls import capture_graphs
 def fresh_state():
     search_process.stop()
     compile_backend._warn_of_failed_search.cache_clear()
-    with internals.isolated():
+    with dynamo.isolated():
         yield
 
 

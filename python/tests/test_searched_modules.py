@@ -15,7 +15,8 @@ from module_results import example_without_near_ties
 from random_modules import RandomModule
 from torch.utils._pytree import tree_leaves
 
-from warpsmith.backend import internals, kernel_calls
+from warpsmith.backend import kernel_calls
+from warpsmith.backend.internals import dynamo
 
 pytestmark = pytest.mark.filterwarnings("error:Warpsmith's search failed")
 GROUP = 5
@@ -83,7 +84,7 @@ def differences(seed, store):
     # Each seed compiles the optimizer's step again, and Dynamo would give up after eight of them.
     torch.compiler.reset()
     with (
-        internals.isolated(),
+        dynamo.isolated(),
         torch._inductor.config.patch(fallback_random=True),
         torch._dynamo.config.patch(fail_on_recompile_limit_hit=True),
     ):

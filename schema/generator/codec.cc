@@ -80,7 +80,7 @@ std::string RecordSource(const Node& node) {
   }
   AddCriticalBits(node, write, read);
   return Signature(node, true) + " {\n" + write + "}\n\n" + Signature(node, false) + " {\n" + read +
-         "}\n\n";
+         "  ReadStoredCause(to);\n}\n\n";
 }
 
 std::string UnionSource(const Node& node) {

@@ -36,7 +36,9 @@ LAYOUT = (
     "FROM information_schema.columns WHERE table_schema = 'public'",
     "SELECT indexdef FROM pg_indexes WHERE schemaname = 'public'",
     "SELECT pg_get_triggerdef(oid) FROM pg_trigger WHERE NOT tgisinternal",
-    "SELECT proname, prosrc FROM pg_proc WHERE pronamespace = 'public'::regnamespace",
+    # Earlier releases spaced a function differently, and wrapped one without a condition in an IF.
+    r"SELECT proname, regexp_replace(regexp_replace(prosrc, '\s+', ' ', 'g'), "
+    r"'IF true THEN (.*) END IF;', '\1') FROM pg_proc WHERE pronamespace = 'public'::regnamespace",
 )
 
 

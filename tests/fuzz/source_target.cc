@@ -3,8 +3,8 @@
 #include <string_view>
 
 #include "common/base/check.h"
+#include "common/model/candidates/candidate.h"
 #include "evaluator/source/device_source.h"
-#include "evaluator/source/form.h"
 #include "evaluator/source/headers.h"
 #include "evaluator/source/host_source.h"
 #include "evaluator/source/kernel_name.h"

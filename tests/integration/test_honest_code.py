@@ -160,7 +160,9 @@ def test_a_solution_imports_files_beside_its_problem(tmp_path, flags):
     (tmp_path / "problems").mkdir()
     (tmp_path / "problems/scale.py").write_text(PROBLEM)
     (tmp_path / "problems/shapes.py").write_text("BLOCK = 32\n")
-    (tmp_path / "problems/helpers.py").write_text(KERNEL)
+    (tmp_path / "problems/helpers").mkdir()
+    (tmp_path / "problems/helpers/__init__.py").write_text("from .kernel import product\n")
+    (tmp_path / "problems/helpers/kernel.py").write_text(KERNEL)
     imports = "import shapes\nfrom helpers import product\nfrom scale import Model\n"
     sources = {"imports": imports + TRANSPOSES.format("shapes.BLOCK")}
     records = evaluate(tmp_path, ["problems/scale.py"], sources, SEED, "--exact-sizes", *flags)

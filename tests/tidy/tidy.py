@@ -27,7 +27,7 @@ ARROWS = {
     "common/model": ["common/base", "schema"],
     "common/net": PURE,
     "common/runtime": PURE + ["common/net"],  # a child is started with its end of a frame socket
-    "common/metrics": PURE + ["common/runtime"],
+    "common/metrics": PURE + ["common/net/http_listener.h", "common/runtime"],
     "common/objects": PURE + ["common/runtime"],
     "common/queue": PURE,
     "common/suite": PURE,
@@ -57,6 +57,8 @@ ARROWS = {
     "worker/core": PURE + ["common/episode"],
     "evaluator/evaluator.h": PURE,
     "evaluator/judgement": PURE,
+    "evaluator/core": PURE + ["common/runtime/sha256.h", "common/suite", "common/wire/json.h", "evaluator/evaluator.h",
+                              "evaluator/judgement", "evaluator/recorder/core", "evaluator/source"],
     "devices/device": PURE + ["common/suite/compiler_options.h"],
     "evaluator/source": PURE + ["common/suite"],
     "evaluator/recorder/core": PURE + ["common/suite", "common/wire"],
@@ -78,7 +80,7 @@ ARROWS = {
     "evaluator/runner": ["devices/device", "devices/cuda/torch_cuda.h", "devices/cuda/driver.h", "devices/cuda/imported_memory.h",
                          "devices/host/cpu_facts.h", "devices/host/lane_clock.h", "devices/host/library_view.h",
                          "evaluator/sandbox/direct_sandbox.h"] + COMMON,
-    "evaluator/simulated": ["devices/device", "evaluator/evaluator.h", "evaluator/source/form.h"] + COMMON,
+    "evaluator/simulated": ["devices/device", "evaluator/evaluator.h"] + COMMON,
     "evaluator/shell": ["evaluator", "devices"] + COMMON,
     "worker/shell": ["worker", "evaluator", "devices", "generator/aten/shell/default_kernels.h"] + COMMON,
     "puller": COMMON,
@@ -201,6 +203,50 @@ HEAVY_ALLOWED = {
 }
 
 
+# Code switches on a failure's kind and Cause (schema/outcome.capnp). It may cut a message into
+# lines and sentences. A tool's `result.log` and a source's `stripped.code` are not messages of ours.
+CPP_MESSAGE = (r"(?:(?:\.|->)(?:why|detail|limit|pattern|describe)|(?<!result)(?:\.|->)log"
+               r"|(?<!stripped)(?<!out)(?:\.|->)code|Describe\([^()]*\))")
+PYTHON_MESSAGE = r"""(?:\[["'](?:why|detail|limit|log|describe)["']\]|\.describe\b|\bwhy\b)"""
+MESSAGE_SEARCHES = {
+    (".cc", ".h"): re.compile(
+        CPP_MESSAGE + r"""(?:\.(?:r?find|starts_with|ends_with|contains)\((?!'(?:\\n|\.)')"""
+        + r"""| [=!]= (?:"[^"]|k[A-Z]))"""
+        + r"|\b(?:Contains|HasText|Mentions|regex_)\w*\([*\w]*" + CPP_MESSAGE + r"\b"),
+    (".py",): re.compile(
+        PYTHON_MESSAGE + r"\.(?:r?find|startswith|endswith|removeprefix)\("
+        + r"""|["'] (?:not )?in \w*""" + PYTHON_MESSAGE + r"|\bre\.\w+\(.*" + PYTHON_MESSAGE),
+}
+READS_STORED_MESSAGES = "common/wire/stored_causes.cc"
+NOT_THE_PRODUCT = re.compile(r"(tests|benchmarks)/|.*/tests/|.*_test\.\w+$")
+
+
+def check_message_searches(name, lines, problem):
+    if name == READS_STORED_MESSAGES or NOT_THE_PRODUCT.match(name):
+        return
+    for suffixes, search in MESSAGE_SEARCHES.items():
+        for number, line in enumerate(lines if name.endswith(suffixes) else [], 1):
+            if search.search(line):
+                problem(number, "searches a failure's message; switch on its kind or Cause")
+
+
+# This matches the marker in a string, a format or a regular expression, but not in backticks.
+FILE_MARKER = re.compile(r"""(?<!`)(?://|#|[)}"']) file:""")
+FILE_MARKER_ALLOWED = {
+    "common/model/candidates/file_sections.cc",
+    # The Python client runs without our programs, and must refuse to export several files.
+    "python/src/warpsmith/execution/triton_file.py",
+}
+
+
+def check_file_markers(name, lines, problem):
+    if name in FILE_MARKER_ALLOWED or name.startswith("suites/") or NOT_THE_PRODUCT.match(name):
+        return
+    for number, line in enumerate(lines, 1):
+        if FILE_MARKER.search(line):
+            problem(number, "spells the file marker; use common/model/candidates/file_sections.h")
+
+
 def check(root):
     """All broken rules as text."""
     problems = []
@@ -225,6 +271,8 @@ def check(root):
                 problem(number, "an unfinished mark; do it, or leave it out")
             if line != line.rstrip() and not name.endswith(".cu"):
                 problem(number, "space at the end of the line")
+        check_message_searches(name, lines, problem)
+        check_file_markers(name, lines, problem)
         if name.endswith((".cc", ".h", ".cuh")):
             check_cpp(name, lines, problem)
             if any(TORCH_HEADERS.match((INCLUDE.match(l) or [None, ""])[2] or "")
@@ -278,6 +326,23 @@ def self_test():
         ({"tools/a.cc": "int a;"}, "no newline"),
         ({"tools/a.h": "int a;\n"}, "pragma once"),
         ({"tools/a.cc": "// TO" "DO: later\n"}, "unfinished"),
+        ({"tools/a.cc": 'failure->detail.starts_with("the worker");\n'}, "failure's message"),
+        ({"tools/a.cc": 'error.log.find(kMarker);\n'}, "failure's message"),
+        ({"tools/a.cc": 'rejected->why == "no such";\n'}, "failure's message"),
+        ({"tools/a.cc": 'ContainsAny(error->code, words);\n'}, "failure's message"),
+        ({"tools/a.cc": 'Describe(outcome).contains("TF32");\n'}, "failure's message"),
+        ({"tools/a.py": 'wait["why"].endswith("model")\n'}, "failure's message"),
+        ({"tools/a.py": '"TF32" in record["describe"]\n'}, "failure's message"),
+        ({"tools/a.cc": "fault->code.find('\\n');\n" 'result.log.find("fatal");\n'}, ""),
+        ({"tools/a_test.cc": 'failure->detail.starts_with("the worker");\n'}, ""),
+        ({READS_STORED_MESSAGES: 'failure.detail.starts_with("the worker");\n'}, ""),
+        ({"tools/a.cc": 'line.starts_with("// file:");\n'}, "file marker"),
+        ({"tools/a.cc": 'source.find(" file: ");\n'}, "file marker"),
+        ({"tools/a.cc": 'fmt::format("{} file: {}", comment, name);\n'}, "file marker"),
+        ({"tools/a.py": 're.split("^(//|#) file: ", source)\n'}, "file marker"),
+        ({"tools/a.cc": '// A line `# file: NAME`.\nFail("object file: empty");\n'}, ""),
+        ({"tools/a_test.cc": 'Split("// file: a.cu");\n'}, ""),
+        ({"common/model/candidates/file_sections.cc": 'line.starts_with("# file:");\n'}, ""),
         ({"build/a.cc": "\tint a;"}, ""),
     ]
     failures = []

@@ -124,8 +124,7 @@ void EvaluationDriver::EpisodeEvaluated(WorkerJob& job, EpisodeWork& work, Evalu
 void EvaluationDriver::CandidateEvaluated(WorkerJob& job, size_t index, Evaluated&& event) {
   auto& work = std::get<EvaluationWork>(job.work);
   if (const auto* trouble = std::get_if<Infrastructure>(&event.evaluation.outcome)) {
-    if (++work.tries[index] < 2 && !IsUnsupportedCode(*trouble) && !IsMissingPart(*trouble))
-      return job.ready.push_front(index);
+    if (++work.tries[index] < 2 && !IsPermanent(trouble->kind)) return job.ready.push_front(index);
     if (MeansDeviceGone(trouble->kind)) {
       return DeviceGone(job, Describe(event.evaluation.outcome));
     }

@@ -10,10 +10,9 @@
 
 #include "common/model/devices/device_kind.h"
 #include "common/model/devices/worker_parts.h"
-#include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/runtime/log.h"
-#include "common/runtime/subprocess.h"
+#include "common/runtime/run_to_end.h"
 #include "common/serving/agent_list.h"
 #include "devices/device/cutlass_headers.h"
 #include "devices/host/toolchain.h"
@@ -52,15 +51,10 @@ Status ProbeBaselines(const WorkerConfig& config, const Status& pytorch) {
 }
 
 Status ProbeAgentSandbox() {
-  ASSIGN_OR_RETURN(const TempDirectory scratch, TempDirectory::Make("warpsmith-probe-"));
-  const std::filesystem::path errors = scratch.path() / "errors";
-  ASSIGN_OR_RETURN(Subprocess probe,
-                   Subprocess::Start({.argv = {ProgramDirectory() / "warpsmith-agent", "probe"},
-                                      .stdout_path = "/dev/null",
-                                      .stderr_path = errors}));
-  const auto exit = probe.Wait(std::chrono::minutes(1));
-  if (exit && exit->status == 0) return {};
-  const std::string message = ReadFile(errors).value_or("");
+  const auto probe = RunToEnd({.argv = {ProgramDirectory() / "warpsmith-agent", "probe"}},
+                              {.capture = {1, 2}, .limit = std::chrono::minutes(1)});
+  if (probe && probe->status == 0) return {};
+  const std::string message = probe ? probe->captured.at(2) : probe.error().message;
   return Fail(ErrorCode::kMissing,
               fmt::format("agents cannot be sandboxed here ({}); allow user namespaces, or under "
                           "Helm set the pool's `agents: true`",

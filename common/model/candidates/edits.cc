@@ -6,6 +6,7 @@
 #include <span>
 #include <utility>
 
+#include "common/model/candidates/candidate.h"
 #include "common/model/candidates/edit_lines.h"
 #include "common/model/candidates/edit_parser.h"
 #include "common/model/candidates/reply.h"
@@ -47,12 +48,6 @@ tl::unexpected<EditProblem> TextIsAbsent(std::string_view kernel, std::string_vi
 
 tl::unexpected<EditProblem> TextIsAmbiguous() {
   return ProblemAtMatch("its old text occurs more than once; add neighboring lines to it");
-}
-
-bool IsPythonSource(std::string_view source) {
-  return std::ranges::any_of(edit_lines::Split(source), [](std::string_view line) {
-    return line.starts_with("import ") || line.starts_with("from ") || line.starts_with("def ");
-  });
 }
 
 // Returns the first index of each run of `lines` that equals `wanted`. Exact matches hide those
@@ -108,7 +103,7 @@ EditResult<std::string> ReplacementFor(SourceLines found, const KernelEdit& edit
                                        std::string_view kernel) {
   if (const auto shift = CommonShift(edit_lines::Split(edit.search), found))
     if (auto shifted = ShiftedLines(edit.replacement, *shift)) return *std::move(shifted);
-  if (IsPythonSource(kernel)) return ProblemAtMatch(kIndentationDiffers);
+  if (IsPython(kernel)) return ProblemAtMatch(kIndentationDiffers);
   return edit.replacement;
 }
 

@@ -103,7 +103,7 @@ TEST(Edits, GoToTheKernelThatTheyName) {
 }
 
 TEST(Edits, KeepPythonLinesInTheirLoop) {
-  const std::string head = "def f():\n    for i in r:\n";
+  const std::string head = "import torch\ndef f():\n    for i in r:\n";
   const std::string kernel = head + "        a(i)\n        b(i)\n    c()\n";
   const std::vector<std::pair<std::string, std::string>> cases = {
       {EditBlock("b(i)", "m = i\nb(m)"), "        a(i)\n        m = i\n        b(m)\n"},

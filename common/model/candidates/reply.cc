@@ -8,6 +8,9 @@
 #include <utility>
 #include <vector>
 
+#include "common/model/candidates/candidate.h"
+#include "common/model/candidates/file_sections.h"
+
 namespace warpsmith {
 namespace {
 
@@ -91,20 +94,15 @@ BlockRank RankOfBlock(std::string_view block) {
   const bool has_kernel = Contains(block, "__global__");
   if (FindPlanComment(block) != kNowhere)
     return has_kernel || !Contains(block, "kernel") ? BlockRank::kPlan : BlockRank::kQuotedPlan;
-  if (block.starts_with("class ModelNew") || Contains(block, "\nclass ModelNew") ||
-      Contains(block, "\ndef custom_kernel("))
-    return BlockRank::kModelNew;
-  if (Contains(block, "\ndef solve(") && Contains(block, "import ")) return BlockRank::kFunction;
+  const PythonEntry entry = TopLevelEntry(block);
+  if (entry == PythonEntry::kModelNew) return BlockRank::kModelNew;
+  if (entry == PythonEntry::kFunction && Contains(block, "import ")) return BlockRank::kFunction;
   const bool launches = Contains(block, "<<<") || Contains(block, "cudaLaunch");
   return has_kernel && launches ? BlockRank::kLauncher : BlockRank::kOther;
 }
 
-// Returns NAME if the block's first line is `// file: NAME` or `# file: NAME`.
 std::string_view FileNameOfBlock(std::string_view block) {
-  const std::string_view line = Trimmed(TakeLine(block));
-  for (const std::string_view marker : {"// file:", "# file:"})
-    if (line.starts_with(marker)) return Trimmed(line.substr(marker.size()));
-  return "";
+  return MarkedFileName(Trimmed(TakeLine(block)));
 }
 
 // Joins the blocks that name a file. A later block replaces an earlier one of the same name.
@@ -138,10 +136,10 @@ size_t ProseIn(std::string_view text) {
 
 bool StartsAsSource(std::string_view text) {
   text.remove_prefix(std::min(text.find_first_not_of(" \t\r\n"), text.size()));
-  for (const std::string_view start : {"/*", "//", "#include", "#define", "# file:", "__",
-                                       "template", "extern ", "import ", "from torch", R"(""")"})
+  for (const std::string_view start : {"/*", "//", "#include", "#define", "__", "template",
+                                       "extern ", "import ", "from torch", R"(""")"})
     if (text.starts_with(start)) return true;
-  return false;
+  return !MarkedFileName(text).empty();
 }
 
 // Returns the length of the comment or string literal that starts the text, or 0 if none does.

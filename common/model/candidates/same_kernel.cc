@@ -6,7 +6,7 @@
 #include <string>
 
 #include "common/base/random.h"
-#include "common/model/candidates/triton_source.h"
+#include "common/model/candidates/candidate.h"
 
 namespace warpsmith {
 namespace {
@@ -32,6 +32,7 @@ size_t LengthOfIgnoredComment(std::string_view text, bool is_python) {
 }  // namespace
 
 std::string SignificantText(std::string_view source) {
+  // Digests are stored, and IsPython would change those of sources that only import from torch.
   const bool is_python =
       UsesTriton(source) || source.find("import torch") != std::string_view::npos;
   std::string text;

@@ -6,14 +6,13 @@
 #include <initializer_list>
 #include <set>
 
-#include "common/model/candidates/triton_source.h"
+#include "common/model/candidates/candidate.h"
 #include "common/model/rewards/reward_formula.h"
 #include "common/model/runs/policy_kind.h"
+#include "common/model/tasks/plan.h"
 
 namespace warpsmith {
 namespace {
-
-constexpr std::string_view kMissingPartPrefix = "the worker lacks the part ";
 
 bool MentionsAnyOf(std::string_view source, std::initializer_list<std::string_view> words) {
   return std::ranges::any_of(
@@ -28,11 +27,10 @@ bool NamesBaselines(std::span<const std::string> baselines, std::string_view for
 
 std::vector<std::string> PartsOfCandidate(std::string_view source) {
   std::set<std::string> parts;
-  if (MentionsAnyOf(source, {"ModelNew", "def custom_kernel", "import torch", "from torch"}) ||
-      UsesTriton(source)) {
+  if (IsPython(source)) {
     parts = {kLaunchersPart, kPyTorchPart};
     if (MentionsAnyOf(source, {"cpp_extension", "__global__"})) parts.emplace(kExtensionsPart);
-  } else if (MentionsAnyOf(source, {"<<<", "cudaLaunch", "cudaMemcpy", "solve(", "solution("})) {
+  } else if (FormOf(source.substr(0, kMaxCandidateBytes)) == CandidateForm::kLauncher) {
     parts.emplace(kLaunchersPart);
   }
   if (MentionsAnyOf(source, {"<cutlass/", "\"cutlass/", "<cute/", "\"cute/"}))
@@ -79,13 +77,9 @@ const MissingPart* FirstMissing(std::span<const std::string> parts,
 }
 
 Infrastructure MissingPartFailure(const MissingPart& missing) {
-  return {InfrastructureKind::kInternal,
-          fmt::format("{}`{}`: {}", kMissingPartPrefix, missing.part, missing.why)};
-}
-
-bool IsMissingPart(const Infrastructure& failure, std::string_view part) {
-  return failure.kind == InfrastructureKind::kInternal &&
-         failure.detail.starts_with(fmt::format("{}`{}", kMissingPartPrefix, part));
+  return {.kind = InfrastructureKind::kMissingPart,
+          .detail = fmt::format("the worker lacks the part `{}`: {}", missing.part, missing.why),
+          .part = missing.part};
 }
 
 }  // namespace warpsmith

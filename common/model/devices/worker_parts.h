@@ -35,10 +35,7 @@ constexpr const char* kDirectIsNotAllowed =
 [[nodiscard]] const MissingPart* FirstMissing(std::span<const std::string> parts,
                                               std::span<const MissingPart> lacks);
 
-// Returns the outcome of a candidate that needs this part. It is never retried. Its kind
-// is `internal`, because an earlier release refuses a kind that it does not know.
+// Returns the outcome of a candidate that needs this part. It is never retried.
 [[nodiscard]] Infrastructure MissingPartFailure(const MissingPart& missing);
-// Returns whether the failure names `part`, or any part if that is empty.
-[[nodiscard]] bool IsMissingPart(const Infrastructure& failure, std::string_view part = "");
 
 }  // namespace warpsmith

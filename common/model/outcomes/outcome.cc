@@ -8,7 +8,6 @@
 
 #include "common/model/outcomes/resized_cases.h"
 #include "common/model/outcomes/skipped_checks.h"
-#include "common/model/outcomes/unsupported.h"
 
 namespace warpsmith {
 namespace {
@@ -63,7 +62,6 @@ const char* OutcomeName(const Outcome& outcome) {
 
 std::string OutcomeLabel(const Outcome& outcome) {
   const std::string name = OutcomeName(outcome);
-  if (IsUnsupportedCode(outcome)) return name + "(unsupported)";
   return std::visit(
       Overloaded{
           [&](const LaunchError& o) { return name + "(" + o.code + ")"; },
@@ -129,6 +127,26 @@ std::string NanNote(const Outcome& outcome) {
   return "the kernel does not propagate NaN as PyTorch does: " + correct->nan_mismatch;
 }
 
+Cause CauseOf(const Outcome& outcome) {
+  return std::visit(
+      [](const auto& one) {
+        if constexpr (requires { one.cause; }) return one.cause;
+        return Cause::kOther;
+      },
+      outcome);
+}
+
+std::string* MessageOf(Outcome& outcome) {
+  if (auto* rejected = std::get_if<Rejected>(&outcome)) return &rejected->why;
+  if (auto* error = std::get_if<CompileError>(&outcome)) return &error->log;
+  if (auto* error = std::get_if<ResourceError>(&outcome)) return &error->limit;
+  if (auto* error = std::get_if<LaunchError>(&outcome)) return &error->code;
+  if (auto* wrong = std::get_if<WrongOutput>(&outcome)) return &wrong->report.pattern;
+  if (auto* fault = std::get_if<DeviceFault>(&outcome)) return &fault->code;
+  if (auto* violation = std::get_if<Violation>(&outcome)) return &violation->detail;
+  return nullptr;
+}
+
 bool MeansDeviceGone(InfrastructureKind kind) {
   switch (kind) {
     case InfrastructureKind::kWorkerLost:
@@ -141,6 +159,9 @@ bool MeansDeviceGone(InfrastructureKind kind) {
     case InfrastructureKind::kTooNoisy:
     case InfrastructureKind::kOutOfMemory:
     case InfrastructureKind::kInternal:
+    case InfrastructureKind::kUnsupported:
+    case InfrastructureKind::kMissingPart:
+    case InfrastructureKind::kRefusedSizes:
     case InfrastructureKind::kBadTask: return false;
   }
   return true;

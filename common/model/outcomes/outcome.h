@@ -38,6 +38,14 @@ inline bool IsInfrastructure(const Outcome& o) { return std::holds_alternative<I
 inline bool IsRewarded(const Outcome& o) {
   return !IsInfrastructure(o) && !std::holds_alternative<Unrecognized>(o);
 }
+[[nodiscard]] inline bool HasKind(const Outcome& outcome, InfrastructureKind kind) {
+  const auto* failure = std::get_if<Infrastructure>(&outcome);
+  return failure != nullptr && failure->kind == kind;
+}
+// Returns Cause::kOther for an outcome that has no cause.
+[[nodiscard]] Cause CauseOf(const Outcome& outcome);
+// Returns the text to which a caller may add a note for people, or null if the outcome has none.
+[[nodiscard]] std::string* MessageOf(Outcome& outcome);
 // Whether an infrastructure outcome means that nothing more can be judged on that device.
 bool MeansDeviceGone(InfrastructureKind kind);
 // 0 when not correct or not measured.

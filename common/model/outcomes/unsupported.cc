@@ -5,23 +5,19 @@
 namespace warpsmith {
 namespace {
 
-constexpr std::string_view kRefusedSizesPrefix =
-    "the solution refuses the host device's sizes, and ";
-
 RejectionKind RejectionKindOf(const Outcome& outcome) {
   if (const auto* rejected = std::get_if<Rejected>(&outcome)) return rejected->kind;
-  const auto* failure = std::get_if<Infrastructure>(&outcome);
-  if (failure == nullptr) return RejectionKind::kUnspecified;
-  if (IsUnsupportedCode(*failure)) return RejectionKind::kNeedsDirect;
-  if (failure->detail.starts_with(kRefusedSizesPrefix)) return RejectionKind::kNeedsGpu;
+  if (HasKind(outcome, InfrastructureKind::kUnsupported)) return RejectionKind::kNeedsDirect;
+  if (HasKind(outcome, InfrastructureKind::kRefusedSizes)) return RejectionKind::kNeedsGpu;
   return RejectionKind::kUnspecified;
 }
 
 }  // namespace
 
 Outcome RefusedSizes(const std::string& why) {
-  return Infrastructure{InfrastructureKind::kOutOfMemory,
-                        std::string(kRefusedSizesPrefix) + why + "; use --exact-sizes or a GPU"};
+  return Infrastructure{
+      InfrastructureKind::kRefusedSizes,
+      "the solution refuses the host device's sizes, and " + why + "; use --exact-sizes or a GPU"};
 }
 
 Outcome AsSeenInTraining(const Outcome& outcome) {
@@ -29,7 +25,8 @@ Outcome AsSeenInTraining(const Outcome& outcome) {
   if (failure == nullptr) return outcome;
   if (MeetsALimit(outcome)) return Rejected{failure->detail, RejectionKindOf(outcome)};
   // The task asks for direct execution. Every other missing part is the candidate's choice.
-  if (failure->provoked || (IsMissingPart(*failure) && !IsMissingPart(*failure, kDirectPart)))
+  if (failure->provoked ||
+      (failure->kind == InfrastructureKind::kMissingPart && failure->part != kDirectPart))
     return Rejected{failure->detail, RejectionKind::kUnsupported};
   return outcome;
 }

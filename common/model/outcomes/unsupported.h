@@ -1,16 +1,14 @@
 // The outcomes of a candidate that may be valid, but that meets a limit of the evaluator.
 //
 // A documented limit is a rejection of one of the last three kinds. Valid host code that the
-// recorder's headers lack is an infrastructure outcome, which is never retried. That has the kind
-// `internal`, because a coordinator or learner of an earlier release refuses a kind that it does
-// not know.
+// recorder's headers lack is an infrastructure outcome, which is never retried.
 #pragma once
 
 #include <string>
 #include <string_view>
 #include <utility>
-#include <variant>
 
+#include "common/model/outcomes/outcome.h"
 #include "schema/outcome.h"
 
 namespace warpsmith {
@@ -18,23 +16,20 @@ namespace warpsmith {
 constexpr std::string_view kUnsupportedPrefix = "Warpsmith does not support this valid code: ";
 
 [[nodiscard]] inline Outcome UnsupportedCode(std::string_view reason) {
-  return Infrastructure{InfrastructureKind::kInternal,
+  return Infrastructure{InfrastructureKind::kUnsupported,
                         std::string(kUnsupportedPrefix).append(reason)};
 }
 
-[[nodiscard]] inline bool IsUnsupportedCode(const Infrastructure& failure) {
-  return failure.kind == InfrastructureKind::kInternal &&
-         failure.detail.starts_with(kUnsupportedPrefix);
+// Returns whether the failure is a limit of the worker, which another try would meet again.
+[[nodiscard]] inline bool IsPermanent(InfrastructureKind kind) {
+  return kind == InfrastructureKind::kUnsupported || kind == InfrastructureKind::kMissingPart ||
+         kind == InfrastructureKind::kRefusedSizes;
 }
 
-[[nodiscard]] inline bool IsUnsupportedCode(const Outcome& outcome) {
-  const auto* failure = std::get_if<Infrastructure>(&outcome);
-  return failure != nullptr && IsUnsupportedCode(*failure);
-}
-
-[[nodiscard]] inline Rejected UnsupportedOnHost(std::string_view feature) {
-  return {std::string("unsupported on the host device: ").append(feature),
-          RejectionKind::kNeedsGpu};
+[[nodiscard]] inline Rejected UnsupportedOnHost(std::string_view feature,
+                                                Cause cause = Cause::kOther) {
+  return {std::string("unsupported on the host device: ").append(feature), RejectionKind::kNeedsGpu,
+          cause};
 }
 
 // Returns a failure that the candidate has caused, although it may not be a fault of the candidate.

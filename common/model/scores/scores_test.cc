@@ -81,5 +81,24 @@ TEST(Scores, AnEpisodeCountsAsItsBestTurn) {
   EXPECT_DOUBLE_EQ(CompiledRate(problems)->value, 0.5);
 }
 
+// python/tests/test_scores.py expects the same figures of these points.
+TEST(Scores, AgreeWithThePythonClient) {
+  const auto point = [](const char* task, uint32_t episode, const char* outcome, double speedup) {
+    EvaluationPoint made;
+    made.task = TaskId(task);
+    made.episode = episode;
+    made.outcome = outcome;
+    made.speedup = speedup;
+    return made;
+  };
+  const auto problems = SamplesOfRun(std::vector{
+      point("a", 0, "rejected", 0), point("a", 0, "correct", 8), point("a", 1, "rejected", 0),
+      point("a", 2, "wrong_output", 0), point("a", 3, "infrastructure", 0),
+      point("b", 0, "correct", 0.5), point("b", 1, "correct", 2)});
+  EXPECT_DOUBLE_EQ(FastP(problems, 1).value().value, (1.0 / 3 + 0.5) / 2);
+  EXPECT_DOUBLE_EQ(PassAtK(problems, 2).value().value, (2.0 / 3 + 1) / 2);
+  EXPECT_DOUBLE_EQ(PassAtK(problems, 3).value().value, 1);
+}
+
 }  // namespace
 }  // namespace warpsmith

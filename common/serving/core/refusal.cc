@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <initializer_list>
 
+#include "common/base/utf8.h"
 #include "common/serving/core/reply_json.h"
 
 namespace warpsmith {
@@ -49,9 +50,7 @@ std::string ErrorMessageIn(const Json& json) {
 std::string RefusalText(std::string_view body) {
   const std::string text = ErrorMessageIn(ParseServerJson(body));
   if (text.size() <= kMaxRefusalLength) return text;
-  size_t end = kMaxRefusalLength;
-  while (end > 0 && (text[end] & 0xC0) == 0x80) --end;  // The cut must not split a UTF-8 sequence.
-  return text.substr(0, end) + "...";
+  return std::string(Utf8Prefix(text, kMaxRefusalLength)) + "...";
 }
 
 bool IsUnknownAdapter(std::string_view body) {

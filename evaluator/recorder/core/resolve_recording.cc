@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/utf8.h"
 #include "common/model/tasks/plan.h"
 #include "common/model/tensors/precision.h"
 #include "common/suite/aten_operators.h"
@@ -33,10 +34,8 @@ constexpr std::array<std::string_view, 11> kLibraryOperators = {
 
 // Cuts untrusted text at a character boundary.
 std::string Quoted(std::string_view text) {
-  size_t limit = kMaxQuotedBytes;
-  if (text.size() <= limit) return std::string(text);
-  while (limit > 0 && (static_cast<uint8_t>(text[limit]) & 0xC0U) == 0x80U) --limit;
-  return std::string(text.substr(0, limit)) + " ...";
+  return std::string(Utf8Prefix(text, kMaxQuotedBytes)) +
+         (text.size() > kMaxQuotedBytes ? " ..." : "");
 }
 
 tl::unexpected<Error> InvalidStep(std::string why) {
@@ -434,6 +433,14 @@ class RecordingResolver {
   size_t uploaded_bytes_ = 0;
 };
 
+// `what` is the text of an exception that the host code raised, in C++ or in Python.
+LaunchError FailureOfException(const std::string& what) {
+  const bool memory =
+      std::ranges::any_of(std::array{"bad_alloc", "MemoryError", "allocate memory"},
+                          [&](const char* words) { return what.find(words) != std::string::npos; });
+  return {Quoted(what), memory ? Cause::kHostMemory : Cause::kOther};
+}
+
 }  // namespace
 
 std::variant<ResolvedPlan, Outcome> ResolveRecording(const Recording& recording,
@@ -449,7 +456,7 @@ std::variant<ResolvedPlan, Outcome> ResolveRecording(const Recording& recording,
       kind = RejectionKind::kMistake;
     return Rejected{Quoted(recording.problem), kind};
   }
-  if (!recording.error.empty()) return LaunchError{Quoted(recording.error)};
+  if (!recording.error.empty()) return FailureOfException(recording.error);
   if (!recording.compile_error.empty()) return CompileError{Quoted(recording.compile_error)};
   if (const Status valid = CheckTunings(recording); !valid) return Rejected{valid.error().message};
   return RecordingResolver(recording, request, compiled)

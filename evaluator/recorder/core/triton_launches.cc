@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/model/outcomes/outcome.h"
 #include "common/model/tasks/plan.h"
 #include "evaluator/recorder/core/address_map.h"
 #include "evaluator/recorder/core/record_request.h"
@@ -50,9 +51,8 @@ const char* InvalidOption(const TritonKernel& kernel) {
 
 // Triton's autotuner also passes over such a configuration.
 bool IsSkippable(const Outcome& outcome) {
-  if (const auto* error = std::get_if<CompileError>(&outcome))
-    return error->log.find("PTXASError: ") != std::string::npos;
-  return std::holds_alternative<ResourceError>(outcome) || std::holds_alternative<Timeout>(outcome);
+  return CauseOf(outcome) == Cause::kPtxas || std::holds_alternative<ResourceError>(outcome) ||
+         std::holds_alternative<Timeout>(outcome);
 }
 
 // Counts the kernels that only the later configurations of tunings launch.

@@ -169,7 +169,9 @@ struct FakeOracle {
       Discard("it has read counters");
     }
     if (text == "reference asserts")
-      reply.outcome = Infrastructure{InfrastructureKind::kBadTask, "device-side assert triggered"};
+      reply.outcome = Infrastructure{.kind = InfrastructureKind::kBadTask,
+                                     .detail = "device-side assert triggered",
+                                     .cause = Cause::kDeviceAssertion};
     if (text == "oracle dies") _exit(1);
     if (text == "oracle is silent") Hang();
     if (text == "device is lost") Say(OracleFailed{InfrastructureKind::kDeviceLost, "xid 79"});

@@ -9,6 +9,7 @@
 #include <tuple>
 #include <utility>
 
+#include "common/base/utf8.h"
 #include "common/episode/tool_work.h"
 #include "common/model/episodes/tool_calls.h"
 #include "common/serving/core/reply_json.h"
@@ -22,10 +23,8 @@ std::string SummaryLine(std::string_view result) {
   const size_t error = result.find(" error");
   const bool has_error = result.starts_with("compile_error:") && error != std::string_view::npos;
   if (has_error) result.remove_prefix(result.rfind('\n', error) + 1);
-  size_t end = std::min({result.find('\n'), kMaxLineBytes, result.size()});
-  while (end > 0 && end < result.size() && (static_cast<unsigned char>(result[end]) & 0xC0) == 0x80)
-    --end;
-  return fmt::format("{}{}", has_error ? "compile_error: " : "", result.substr(0, end));
+  return fmt::format("{}{}", has_error ? "compile_error: " : "",
+                     Utf8Prefix(result, std::min(result.find('\n'), kMaxLineBytes)));
 }
 
 double MeanOfTimed(const std::vector<const AttemptLog::Kernel*>& attempts,

@@ -101,7 +101,7 @@ def _run_files(file: SuiteText) -> dict[str, Any]:
             for kernel in path.parent.rglob("*.cu"):
                 starter = kernel.relative_to(path.parent).as_posix()
                 if starter in suite:
-                    files.setdefault(starter, kernel.read_text(encoding="utf-8"))
+                    files.setdefault(starter, text_of(kernel))
     return {"file": text, "files": files}
 
 

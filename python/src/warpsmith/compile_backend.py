@@ -8,8 +8,9 @@ import warnings
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from warpsmith.backend import description, internals, python_numbers
+from warpsmith.backend import description, python_numbers
 from warpsmith.backend.compiler import Compiler
+from warpsmith.backend.internals import dynamo, inductor
 from warpsmith.backend.store import Entry, Store
 from warpsmith.optimizer import search_process
 from warpsmith.optimizer.options import Options
@@ -51,7 +52,7 @@ def _search(
         current = search_process.Settings.current(settings)
         request = search_process.Request(graphs, store, options, own["keep_slower"], current)
         search_process.fill_store(request, values)
-    except internals.RestartAnalysis:
+    except dynamo.RestartAnalysis:
         raise
     except Exception as error:  # The compiler's failures have no common type.
         _warn_of_failed_search(str(error).strip().partition("\n")[0] or type(error).__name__)
@@ -67,7 +68,7 @@ def backend(
     """Compiles a graph with the kernels of a store. docs/optimize.md describes the options."""
     own = _own_options(options or {})
     others = {name: value for name, value in (options or {}).items() if name not in own}
-    settings = internals.inductor_settings(mode, others)
+    settings = inductor.inductor_settings(mode, others)
     store, compile = Store(own["store"]), own["compile"]
     baseline = "compile" if compile else "eager"
 

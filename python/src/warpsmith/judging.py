@@ -15,6 +15,7 @@ from typing import Any
 
 from warpsmith.errors import Refused, Unavailable, WarpsmithError
 from warpsmith.importer.python_references import lowered_suite
+from warpsmith.importer.source_file import read_source
 from warpsmith.models import Evaluation
 
 MOST_CANDIDATES = 16_384  # of one request
@@ -27,8 +28,7 @@ def text_of(suite: SuiteText) -> str:
     """A suite's text, of its path or as it is."""
     if isinstance(suite, str) and "\n" in suite:
         return suite
-    data = pathlib.Path(suite).read_bytes()
-    return data.decode("utf-16" if data.startswith((b"\xff\xfe", b"\xfe\xff")) else "utf-8")
+    return read_source(pathlib.Path(suite))
 
 
 def portions(candidates: Sequence[str]) -> Iterator[tuple[int, list[str]]]:

@@ -99,7 +99,7 @@ class Kernel:
 def _champion(given: Mapping[str, Any] | str | os.PathLike[str]) -> Mapping[str, Any]:
     if isinstance(given, Mapping):
         return given
-    record = json.loads(pathlib.Path(given).read_text(encoding="utf-8"))
+    record = json.loads(pathlib.Path(given).read_bytes())
     return {"evaluation": record, **record["judged"]}
 
 

@@ -3,8 +3,8 @@
     python -m warpsmith.scores RUN [RUN ...] [--validation]
 
 Masked evaluations do not count. The scores describe one set of weights only if the run was frozen.
-They come from screenings, and all but pass@k count turns. `warpsmith score` measures each correct
-kernel and counts episodes, so it agrees with these formulas for single turns and equal samples.
+They come from screenings. pass@k and fast_p are those of `warpsmith score`: an episode counts as
+its best turn, and every task weighs the same. The other scores count turns.
 """
 
 import argparse
@@ -12,7 +12,7 @@ import math
 import statistics
 import sys
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -29,16 +29,28 @@ class Scores:
     speedup: float | None
     """The geometric mean over correct, timed kernels, or None if there are none."""
     fast_p: float
-    """The share of evaluations that are correct and more than `p` times as fast as PyTorch."""
-    pass_at_k: float | None
-    """The chance that one of `k` episodes has a correct kernel, averaged over tasks (Chen et al.,
-    2021). It is None if a task has fewer than `k` episodes."""
+    """The share of episodes that are correct and more than `p` times as fast as PyTorch."""
+    pass_at_k: float
+    """The chance that one of `k` episodes has a correct kernel (Chen et al., 2021). A task with
+    fewer than `k` episodes uses all of them."""
     speedup_compile: float | None = None
     """The geometric mean over the kernels that were timed beside `torch.compile`, or None."""
     fast_p_compile: float | None = None
     """Like `fast_p`, but over `torch.compile`. It is None if no kernel was timed beside it."""
     speedup_faster: float | None = None
     """Like `speedup_compile`, but over the faster of `torch.compile` and eager PyTorch."""
+
+
+def _chance(
+    points: Iterable[Mapping[str, Any]], k: int, counts: Callable[[Mapping[str, Any]], bool]
+) -> float:
+    """Returns the mean over tasks of the chance that one of `k` episodes has a turn that counts."""
+    tasks: dict[str, dict[tuple[int, int], bool]] = defaultdict(lambda: defaultdict(bool))
+    for point in points:
+        hit = point["outcome"] == "correct" and counts(point)
+        tasks[point["task"]][point["group"], point["episode"]] |= hit
+    sizes = [(len(one), sum(one.values()), min(k, len(one))) for one in tasks.values()]
+    return statistics.fmean(1 - math.comb(n - hits, m) / math.comb(n, m) for n, hits, m in sizes)
 
 
 def scores_of(points: Iterable[Mapping[str, Any]], k: int = 1, p: float = 1.0) -> Scores:
@@ -48,24 +60,20 @@ def scores_of(points: Iterable[Mapping[str, Any]], k: int = 1, p: float = 1.0) -
     counted = [point for point in points if point["outcome"] != "infrastructure"]
     if not counted:
         raise ValueError("there is no evaluation with a reward")
-    solved: dict[str, dict[tuple[int, int], bool]] = defaultdict(lambda: defaultdict(bool))
-    for point in counted:
-        solved[point["task"]][point["group"], point["episode"]] |= point["outcome"] == "correct"
-    counts = [(len(episodes), sum(episodes.values())) for episodes in solved.values()]
-    chances = [1 - math.comb(n - right, k) / math.comb(n, k) for n, right in counts if n >= k]
     correct = [point["speedup"] for point in counted if point["outcome"] == "correct"]
     timed = [speedup for speedup in correct if speedup > 0]
     compared = [point["speedup_compile"] for point in counted if point.get("speedup_compile")]
     faster = [min(point["speedup"], point.get("speedup_compile") or 0) for point in counted]
+    over_compile = _chance(counted, 1, lambda point: (point.get("speedup_compile") or 0) > p)
     return Scores(
         evaluations=len(counted),
         reward=statistics.fmean(point["reward"] for point in counted),
         correct_rate=len(correct) / len(counted),
         speedup=statistics.geometric_mean(timed) if timed else None,
-        fast_p=sum(speedup > p for speedup in correct) / len(counted),
-        pass_at_k=statistics.fmean(chances) if len(chances) == len(counts) else None,
+        fast_p=_chance(counted, 1, lambda point: point["speedup"] > p),
+        pass_at_k=_chance(counted, k, lambda _: True),
         speedup_compile=statistics.geometric_mean(compared) if compared else None,
-        fast_p_compile=sum(one > p for one in compared) / len(counted) if compared else None,
+        fast_p_compile=over_compile if compared else None,
         speedup_faster=statistics.geometric_mean(filter(None, faster)) if any(faster) else None,
     )
 
@@ -81,7 +89,7 @@ def _row(client: Client, run: int, k: int, p: float) -> list[str]:
         str(scores.evaluations),
         f"{scores.reward:.3f}",
         f"{scores.correct_rate:.0%}",
-        "-" if scores.pass_at_k is None else f"{scores.pass_at_k:.0%}",
+        f"{scores.pass_at_k:.0%}",
         f"{scores.fast_p:.0%}",
         "-" if scores.speedup is None else f"{scores.speedup:.2f}x",
         "-" if scores.fast_p_compile is None else f"{scores.fast_p_compile:.0%}",

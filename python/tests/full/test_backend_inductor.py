@@ -1,4 +1,4 @@
-"""The back end with Inductor. test_newest_pytorch.py runs this file on the newest PyTorch too."""
+"""The back end with Inductor. test_declared_releases.py runs this file on other releases too."""
 
 import os
 import pathlib
@@ -12,8 +12,9 @@ from handwritten_entries import GATE, WIDTH, Gate, entry_for, gate_region
 from torch.testing import assert_close
 
 from warpsmith import dropin
-from warpsmith.backend import dispatch, internals, kernel_calls
+from warpsmith.backend import dispatch, kernel_calls
 from warpsmith.backend.capture import capture
+from warpsmith.backend.internals import dynamo
 from warpsmith.backend.store import Store
 from warpsmith.execution.executor import Executor
 
@@ -33,7 +34,7 @@ print(calls, result.allclose(gate(x), atol=1e-3), counters["aot_autograd"]["auto
 @pytest.fixture(autouse=True)
 def fresh_state():
     torch.manual_seed(0)
-    with internals.isolated():
+    with dynamo.isolated():
         yield
 
 
@@ -106,7 +107,7 @@ def test_a_failed_build_does_not_stay_in_the_disk_cache(region, tmp_path, monkey
         raise RuntimeError("planted")
 
     def calls():
-        with internals.isolated():
+        with dynamo.isolated():
             fast = torch.compile(module, backend="warpsmith", options={"store": tmp_path})
             return kernels_run(fast, module, torch.randn(4, WIDTH))
 

@@ -11,8 +11,9 @@ import transformers
 from torch.testing import assert_close
 
 from warpsmith import dropin
-from warpsmith.backend import internals, kernel_calls
+from warpsmith.backend import kernel_calls
 from warpsmith.backend.capture import capture
+from warpsmith.backend.internals import dynamo
 from warpsmith.backend.store import Entry
 
 TEXT = {"vocab_size": 64, "hidden_size": 32, "num_hidden_layers": 1}
@@ -37,7 +38,7 @@ class OwnOperations:
 def own_operations(monkeypatch):
     monkeypatch.setattr(Entry, "executor", property(functools.cache(OwnOperations)))
     torch.manual_seed(0)
-    with internals.isolated():
+    with dynamo.isolated():
         yield
 
 

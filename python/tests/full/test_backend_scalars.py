@@ -9,7 +9,8 @@ from random_modules import SCALAR_SOURCES, SCALAR_USES, SCALAR_VALUES, ScalarUse
 from torch.testing import assert_close
 
 from warpsmith import dropin
-from warpsmith.backend import internals, kernel_calls
+from warpsmith.backend import kernel_calls
+from warpsmith.backend.internals import dynamo
 
 CASES = [
     (use, kind, SCALAR_SOURCES[(index + shift) % len(SCALAR_SOURCES)])
@@ -28,7 +29,7 @@ def description(request):
 def test_a_module_keeps_its_kernel_and_follows_the_number(description, use, kind, source):
     plain, x = ScalarUser(Gate(), use, source), torch.randn(4, WIDTH)
     fast, before = dropin.apply(plain, description), kernel_calls()
-    with internals.isolated(), torch.no_grad():
+    with dynamo.isolated(), torch.no_grad():
         for value in SCALAR_VALUES[kind]:
             found, expected = (one(x, *one.set_scalar(value)) for one in (fast, plain))
             assert_close(found, expected, rtol=1e-4, atol=1e-4)
@@ -45,6 +46,6 @@ def test_gradients_follow_a_float(use, source):
 
     plain, x = ScalarUser(torch.nn.Identity(), use, source), torch.randn(4, 8, requires_grad=True)
     fast = dropin.apply(plain, dropin.describe([], compile=True))
-    with internals.isolated():
+    with dynamo.isolated():
         for value in SCALAR_VALUES["float"]:
             assert_close(step(fast, value), step(plain, value), rtol=1e-4, atol=1e-4)

@@ -12,7 +12,8 @@ import pytest
 import torch
 from torch.testing import assert_close
 
-from warpsmith.backend import internals, kernel_calls
+from warpsmith.backend import kernel_calls
+from warpsmith.backend.internals import dynamo
 from warpsmith.backend.store import Store
 from warpsmith.optimizer import search_process
 
@@ -22,7 +23,7 @@ DEADLINE_S = 300
 
 @pytest.fixture(autouse=True)
 def fresh_state():
-    with internals.isolated():
+    with dynamo.isolated():
         yield
 
 

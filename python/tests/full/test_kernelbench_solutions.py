@@ -169,11 +169,8 @@ def test_encodings_and_line_ends_do_not_change_a_verdict(tmp_path):
     flags = "--device=host", "--depth=verify"
     ran = run_in_ascii_locale(tmp_path, "eval", "problem.py", "crlf.py", "cr.py", "wide.py", *flags)
     assert "crlf.py: correct" in ran.stdout and "\ncr.py: correct" in ran.stdout, ran
-    assert "wide.py: rejected: the file is encoded as UTF-16" in ran.stdout
-    ran = run_in_ascii_locale(tmp_path, "eval", "wide_problem.py", "cr.py", *flags)
-    assert ran.returncode == 2 and "UTF-16" in ran.stderr
-    ran = run_in_ascii_locale(tmp_path, "import", "kernelbench", "problem.py", "wide_problem.py")
-    assert "UTF-16" in ran.stderr
+    assert "wide.py: correct" in ran.stdout, ran
+    run_in_ascii_locale(tmp_path, "import", "kernelbench", "wide_problem.py")
     [task] = yaml.safe_load((tmp_path / "kernelbench.yaml").read_bytes())["tasks"]
     assert task["problem"]["source"] == f"# café\n{PROBLEM}"
 

@@ -10,9 +10,8 @@
 #include "common/client/client.h"
 #include "common/model/devices/device_kind.h"
 #include "common/model/outcomes/outcome.h"
-#include "common/runtime/files.h"
 #include "common/runtime/install.h"
-#include "common/runtime/subprocess.h"
+#include "common/runtime/run_to_end.h"
 #include "evaluator/compiler/pytorch_headers.h"
 #include "evaluator/sandbox/sandbox.h"
 #include "evaluator/shell/process_evaluator.h"
@@ -29,16 +28,9 @@ namespace {
 
 // The first line that a program prints about itself.
 std::string FirstLineOf(const std::string& program, const std::string& argument) {
-  auto scratch = TempDirectory::Make("warpsmith-doctor");
-  if (!scratch) return "";
-  SubprocessOptions options;
-  options.argv = {program, argument};
-  options.stdout_path = (scratch->path() / "out").string();
-  options.stderr_path = "/dev/null";
-  auto child = Subprocess::Start(options);
-  if (!child || !child->Wait(std::chrono::seconds(20))) return "";
-  const auto text = ReadFile(options.stdout_path);
-  return text ? text->substr(0, text->find('\n')) : "";
+  const auto child = RunToEnd({.argv = {program, argument}, .stderr_path = "/dev/null"},
+                              {.capture = {1}, .limit = std::chrono::seconds(20)});
+  return child ? child->captured.at(1).substr(0, child->captured.at(1).find('\n')) : "";
 }
 
 void Machine(Findings* findings) {

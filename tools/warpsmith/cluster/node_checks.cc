@@ -11,10 +11,9 @@
 #include <utility>
 #include <vector>
 
-#include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/runtime/python_command.h"
-#include "common/runtime/subprocess.h"
+#include "common/runtime/run_to_end.h"
 #include "common/runtime/triton_installation.h"
 
 namespace warpsmith {
@@ -25,13 +24,11 @@ constexpr auto kNodeCheckLimit = std::chrono::minutes(4);
 
 // Returns the JSON object that the command prints.
 Result<nlohmann::json> ReportOfCheck(SubprocessOptions command) {
-  ASSIGN_OR_RETURN(const TempDirectory scratch, TempDirectory::Make("warpsmith-doctor"));
-  command.stdout_path = scratch.path() / "report";
   command.stderr_path = "/dev/null";
   command.env["PYTHONDONTWRITEBYTECODE"] = "1";
-  ASSIGN_OR_RETURN(Subprocess child, Subprocess::Start(command));
-  if (!child.Wait(kNodeCheckLimit)) return Fail(ErrorCode::kTimeout, "its check timed out");
-  auto report = nlohmann::json::parse(ReadFile(command.stdout_path).value_or(""), nullptr, false);
+  ASSIGN_OR_RETURN(const EndedChild child,
+                   RunToEnd(command, {.capture = {1}, .limit = kNodeCheckLimit}));
+  auto report = nlohmann::json::parse(child.captured.at(1), nullptr, false);
   if (report.is_object()) return report;
   return Fail(ErrorCode::kMissing,
               fmt::format("its check does not run with {}: install all of Warpsmith, or name a "

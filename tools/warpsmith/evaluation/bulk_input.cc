@@ -6,11 +6,13 @@
 #include <cstring>
 #include <utility>
 
+#include "common/base/utf8.h"
+#include "common/model/candidates/candidate.h"
 #include "common/model/candidates/edits.h"
+#include "common/model/candidates/file_sections.h"
 #include "common/model/outcomes/unsupported.h"
 #include "common/runtime/files.h"
 #include "common/serving/core/reply_json.h"
-#include "common/suite/python_file.h"
 #include "common/suite/solution_json.h"
 #include "common/wire/json.h"
 #include "tools/warpsmith/evaluation/answer_names.h"
@@ -22,11 +24,12 @@ namespace fs = std::filesystem;
 
 constexpr size_t kMaxFileBytes = 16 << 20;  // a longer text is no candidate anyway
 constexpr auto kStuck = std::chrono::seconds(1);
-constexpr std::string_view kLineByteOrderMark = "\xEF\xBB\xBF";
 
 // Quotes the line from the place at which the parser stops.
 std::string DescribeInvalidJson(const std::string& line) {
   constexpr size_t kQuotedBytes = 24;
+  if (line.find('\0') != std::string::npos)
+    return "not valid JSON: a NUL byte, as in UTF-16; save the file as UTF-8";
   try {
     (void)ParseJsonOrThrow(line);
   } catch (const Json::parse_error& error) {
@@ -62,8 +65,7 @@ std::optional<BulkItem> BulkInput::Next() {
     if (lines_ != nullptr) {
       std::string line;
       while (std::getline(*lines_, line)) {
-        if (++line_ == 1 && line.starts_with(kLineByteOrderMark))
-          line.erase(0, kLineByteOrderMark.size());
+        if (++line_ == 1) line = std::string(WithoutByteOrderMark(line));
         if (line.find_first_not_of(" \t\r") != std::string::npos) return ReadLine(line);
       }
       lines_ = nullptr;
@@ -142,7 +144,7 @@ BulkItem BulkInput::ReadKernel(const fs::path& path, bool in_folder) {
   if (!item.tasks.empty()) return item;
   item.tasks = {path.stem(), path.parent_path().filename()};
   item.may_be_script = in_folder && path.extension() == ".py" &&
-                       item.candidate.find("class ModelNew") == std::string::npos;
+                       TopLevelEntry(item.candidate) != PythonEntry::kModelNew;
   return item;
 }
 

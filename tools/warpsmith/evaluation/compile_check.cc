@@ -20,7 +20,7 @@
 #include "common/wire/json.h"
 #include "evaluator/recorder/core/record_request.h"
 #include "evaluator/recorder/core/resolve_recording.h"
-#include "evaluator/shell/candidate_preparer.h"
+#include "evaluator/shell/sequence_runner.h"
 #include "evaluator/shell/suspension_retry.h"
 #include "tools/warpsmith/evaluation/record.h"
 #include "tools/warpsmith/terminal/show.h"
@@ -200,21 +200,27 @@ std::string CompileReportJson(const CompileReport& report, const DeviceFacts& de
   return JsonLine(json) + "\n";
 }
 
-auto StartPreparer() {
+auto StartRunner() {
   const ChildPrograms programs = ChildPrograms::Installed();
-  return CandidatePreparer::Start(
-      {.program = programs.compiler, .cache_directory = CacheDirectory()}, programs.recorder);
+  return SequenceRunner::Start({.program = programs.compiler, .cache_directory = CacheDirectory()},
+                               programs.recorder);
 }
 
-Result<PreparedCandidate> PrepareAndWait(CandidatePreparer& preparer, const PrepareOrder& order,
+Result<PreparedCandidate> PrepareAndWait(SequenceRunner& runner, const std::string& candidate,
+                                         const SharedTask& task, const DeviceFacts& device,
+                                         const std::vector<size_t>& cases,
                                          const StopSignals& signals) {
+  // Compiling runs neither a solution nor a reference directly, so it needs no permission.
+  const EvaluationSequence sequence({.task = task, .candidate = candidate, .compile_only = true},
+                                    {.device = device, .allow_direct = true, .cases = cases});
   for (int attempt = 0; attempt < kMaxSuspendedEvaluations; ++attempt) {
     const Duration suspended = SuspendedTime();
-    // The preparer may still call back after a signal has ended the wait.
+    // The runner may still call back after a signal has ended the wait.
     const auto promise = std::make_shared<std::promise<PreparedCandidate>>();
     std::future<PreparedCandidate> prepared = promise->get_future();
-    preparer.Submit(order,
-                    [promise](PreparedCandidate result) { promise->set_value(std::move(result)); });
+    runner.Submit({sequence, [promise](EvaluationEnded ended) {
+                     promise->set_value(std::move(ended.prepared));
+                   }});
     while (prepared.wait_for(std::chrono::milliseconds(100)) != std::future_status::ready)
       if (signals.requested())
         return Fail(ErrorCode::kUnavailable, "interrupted before the compilation ended");
@@ -257,11 +263,11 @@ Result<int> CheckCompilation(const EvalOptions& options, const SharedTask& task,
                 fmt::format("task {} has no {} case: add one under `cases`", task->id.value(),
                             device.kind == DeviceKind::kCuda ? "GPU" : "host"));
   const StopSignals signals;
-  ASSIGN_OR_RETURN(const auto preparer, StartPreparer());
+  ASSIGN_OR_RETURN(const auto runner, StartRunner());
   int status = 0;
   for (size_t i = 0; i < candidates.size(); ++i) {
-    const PrepareOrder order{.text = candidates[i], .task = task, .device = device, .cases = cases};
-    ASSIGN_OR_RETURN(const PreparedCandidate prepared, PrepareAndWait(*preparer, order, signals));
+    ASSIGN_OR_RETURN(const PreparedCandidate prepared,
+                     PrepareAndWait(*runner, candidates[i], task, device, cases, signals));
     const Task& accepted = prepared.resized_task ? *prepared.resized_task : *task;
     const CompileReport report = ReportOf(prepared, accepted, record);
     if (report.failure) status = std::max(status, EvaluationStatus(*report.failure));
@@ -277,12 +283,10 @@ Result<int> CheckCompilation(const EvalOptions& options, const SharedTask& task,
 Result<Json> RecordProgram(const std::string& candidate, const Task& task,
                            const Evaluation& record) {
   const StopSignals signals;
-  ASSIGN_OR_RETURN(const auto preparer, StartPreparer());
-  const PrepareOrder order{.text = candidate,
-                           .task = std::make_shared<const Task>(task),
-                           .device = record.device,
-                           .cases = {0}};
-  ASSIGN_OR_RETURN(const PreparedCandidate prepared, PrepareAndWait(*preparer, order, signals));
+  ASSIGN_OR_RETURN(const auto runner, StartRunner());
+  ASSIGN_OR_RETURN(const PreparedCandidate prepared,
+                   PrepareAndWait(*runner, candidate, std::make_shared<const Task>(task),
+                                  record.device, {0}, signals));
   const CompileReport report =
       ReportOf(prepared, prepared.resized_task ? *prepared.resized_task : task, record);
   if (report.failure)

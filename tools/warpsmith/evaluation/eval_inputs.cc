@@ -9,11 +9,11 @@
 #include <string_view>
 #include <utility>
 
+#include "common/lowering/imported_files.h"
 #include "common/lowering/own_suite.h"
 #include "common/lowering/problem_import.h"
 #include "common/model/tensors/tolerance.h"
 #include "common/serving/core/reply_json.h"
-#include "common/suite/imported_files.h"
 #include "common/suite/suite_file.h"
 #include "common/suite/text_file.h"
 #include "tools/warpsmith/tasks/data_sets.h"

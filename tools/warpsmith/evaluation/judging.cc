@@ -48,7 +48,7 @@ class Arrivals {
 };
 
 // Waits until the packages of the named baselines exist.
-Status BuildBaselines(Evaluator& judge, const StopSignals& signals, const JudgingOrders& orders) {
+Status AwaitBaselines(Evaluator& judge, const StopSignals& signals, const JudgingOrders& orders) {
   const bool times = orders.depth != Depth::kVerify || orders.query == TaskQuery::kBaseline;
   if (orders.against.empty() || !times) return {};
   const auto built = std::make_shared<std::promise<Status>>();
@@ -94,7 +94,7 @@ Status JudgeBy(Evaluator& judge, const StopSignals& signals, JudgingOrders order
                   fmt::format("task {} has no case for device {}: add one under `cases`, or choose "
                               "another --device",
                               orders.task->id.value(), ToString(facts.kind)));
-  RETURN_IF_ERROR(BuildBaselines(judge, signals, orders));
+  RETURN_IF_ERROR(AwaitBaselines(judge, signals, orders));
   // The judge may still call back when nobody waits any more.
   const auto arrivals = std::make_shared<Arrivals>(orders.candidates.size());
   for (size_t i = 0; i < orders.candidates.size(); ++i)

@@ -13,7 +13,7 @@
 
 #include "common/base/parse.h"
 #include "common/client/json.h"
-#include "common/model/candidates/triton_source.h"
+#include "common/model/candidates/candidate.h"
 #include "common/model/outcomes/outcome.h"
 #include "common/runtime/files.h"
 #include "tools/warpsmith/evaluation/compile_check.h"

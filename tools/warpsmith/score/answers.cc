@@ -9,8 +9,8 @@
 #include <set>
 #include <utility>
 
+#include "common/lowering/imported_files.h"
 #include "common/runtime/files.h"
-#include "common/suite/imported_files.h"
 #include "tools/warpsmith/evaluation/answer_names.h"
 #include "tools/warpsmith/evaluation/bulk_input.h"
 

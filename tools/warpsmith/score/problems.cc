@@ -5,9 +5,9 @@
 
 #include <algorithm>
 #include <atomic>
-#include <fstream>
 #include <map>
 #include <mutex>
+#include <sstream>
 #include <thread>
 #include <tuple>
 #include <utility>
@@ -18,8 +18,8 @@
 #include "common/model/tasks/task.h"
 #include "common/model/tensors/tolerance.h"
 #include "common/runtime/files.h"
+#include "common/runtime/run_to_end.h"
 #include "common/runtime/sha256.h"
-#include "common/runtime/subprocess.h"
 #include "common/serving/core/reply_json.h"
 #include "common/suite/text_file.h"
 #include "common/wire/meaning.h"
@@ -173,27 +173,24 @@ Result<std::vector<std::string>> ImportProblems(const std::vector<ScoreProblem*>
 
 // Returns the first error of each task that fails the lint, by the task's id.
 Result<std::map<std::string, std::string>> LintErrors(const std::vector<std::string>& suites,
-                                                      const std::string& device,
-                                                      const fs::path& output) {
+                                                      const std::string& device) {
   ASSIGN_OR_RETURN(const std::string oracle, OwnProgram("warpsmith-oracle"));
-  SubprocessOptions lint{.argv = {oracle, "--lint-json", device}, .stdout_path = output};
+  SubprocessOptions lint{.argv = {oracle, "--lint-json", device}};
   lint.argv.insert(lint.argv.end(), suites.begin(), suites.end());
-  ASSIGN_OR_RETURN(auto child, Subprocess::Start(lint));
-  std::optional<ExitReport> exit;
-  while (!exit) exit = child.Wait(std::chrono::hours(1));
+  ASSIGN_OR_RETURN(const EndedChild child, RunToEnd(lint, {.capture = {1}}));
   std::map<std::string, std::string> errors;
-  std::ifstream lines(output);
+  std::istringstream lines(child.captured.at(1));
   for (std::string line; std::getline(lines, line);) {
     const Json finding = ParseServerJson(line);
     if (const Json* warning = Member(finding, "warning", Json::value_t::boolean);
         warning != nullptr && !warning->get<bool>())
       errors.emplace(TextIn(finding, "task"), TextIn(finding, "text"));
   }
-  if (exit->status == 0 || (exit->signal == 0 && !errors.empty())) return errors;
+  if (child.status == 0 || (child.signal == 0 && !errors.empty())) return errors;
   return Fail(ErrorCode::kMissing,
               fmt::format("the problems' references cannot be run on the device {} (status {}, "
                           "signal {}): run `warpsmith doctor`",
-                          device, exit->status, exit->signal));
+                          device, child.status, child.signal));
 }
 
 }  // namespace
@@ -245,7 +242,7 @@ Status PrepareProblems(const ScoreOptions& options, const std::string& suite_fil
   const DeviceKind kind = ParseWord<DeviceKind>(sheet.device).value_or(DeviceKind::kHost);
   std::map<std::string, std::string> errors;
   if (!TraitsOf(kind).modelled && CanRunReferences() && !PassedLintEarlier(tasks, sheet.device)) {
-    ASSIGN_OR_RETURN(errors, LintErrors(suites, sheet.device, scratch.path() / "lint.jsonl"));
+    ASSIGN_OR_RETURN(errors, LintErrors(suites, sheet.device));
   }
   for (ScoreProblem* problem : wanted) {
     Task& task = *problem->task;

@@ -21,6 +21,7 @@ constexpr size_t kMaxSlugBytes = 60;
 AnswerVerdict AnswerVerdict::Of(const Outcome& judged, std::string device_name) {
   constexpr size_t kMaxMessageBytes = 400;
   AnswerVerdict verdict{.message = Describe(judged).substr(0, kMaxMessageBytes),
+                        .cause = CauseOf(judged),
                         .device = std::move(device_name)};
   verdict.unsupported = MeetsALimit(judged);
   verdict.remedy = RemedyFor(judged);

@@ -17,6 +17,7 @@ namespace warpsmith {
 struct AnswerVerdict {
   std::string outcome = "infrastructure";  // This is an OutcomeName.
   std::string message = {};
+  Cause cause = Cause::kOther;
   std::string device = {};   // This is the device's name.
   bool bad_task = false;     // The task itself caused the infrastructure failure.
   bool unsupported = false;  // The answer is valid code that this release cannot judge.

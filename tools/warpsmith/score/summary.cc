@@ -209,6 +209,7 @@ class Listing {
                        {"message", shown->correct() && !shown->resized ? "" : shown->message},
                        {"host_code", shown->direct ? "direct" : "recorded"},
                        {"speedups", std::move(speedups)}});
+    if (shown->cause != Cause::kOther) results.back()["cause"] = ToString(shown->cause);
   }
 
   const std::vector<std::string> baselines_;

@@ -29,13 +29,14 @@ std::string ReasonOf(const std::string& message) {
   return line;
 }
 
-// Answers that differ only in numbers, such as lines and sizes, have one cause.
-std::string CauseOf(const std::string& outcome, const std::string& message) {
-  if (outcome == "wrong_output")
-    return message.find("TF32") == std::string::npos ? outcome : outcome + " because of TF32";
+// Answers that differ only in numbers, such as lines and sizes, share a heading.
+std::string HeadingOf(const Json& result) {
+  const std::string outcome = result["outcome"];
+  if (result.value("cause", "") == ToString(Cause::kTf32)) return outcome + " because of TF32";
+  if (outcome == "wrong_output") return outcome;
   std::string cause = outcome + ": ";
   bool in_word = false;
-  for (const unsigned char c : ReasonOf(message)) {
+  for (const unsigned char c : ReasonOf(result["message"])) {
     if (std::isdigit(c) == 0) in_word = std::isalpha(c) != 0 || c == '_';
     if (std::isdigit(c) == 0 || in_word)
       cause += static_cast<char>(c);
@@ -63,7 +64,7 @@ std::string FailuresByCause(const Json& results) {
   for (const Json& result : results) {
     if (result["outcome"] == "correct") continue;
     ++failed;
-    by_cause[CauseOf(result["outcome"], result["message"])].push_back(result["source"]);
+    by_cause[HeadingOf(result)].push_back(result["source"]);
   }
   if (failed == 0) return "";
   std::vector<Group> groups(by_cause.begin(), by_cause.end());

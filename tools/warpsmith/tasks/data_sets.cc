@@ -6,7 +6,7 @@
 #include <optional>
 
 #include "common/runtime/install.h"
-#include "common/runtime/subprocess.h"
+#include "common/runtime/run_to_end.h"
 #include "tools/warpsmith/process/programs.h"
 
 namespace warpsmith {
@@ -45,13 +45,11 @@ bool IsDataSet(const std::string& given) {
 Result<TempDirectory> UnpackDataSet(const std::string& given) {
   ASSIGN_OR_RETURN(const std::string python, PythonWithTorch());
   ASSIGN_OR_RETURN(TempDirectory folder, TempDirectory::Make("warpsmith-problems"));
-  ASSIGN_OR_RETURN(auto child,
-                   Subprocess::Start({.argv = {python, ShareDirectory() / "python", "unpack",
-                                               "--out", folder.path(), "--", given}}));
-  std::optional<ExitReport> exit;
-  while (!exit) exit = child.Wait(std::chrono::hours(1));
-  if (exit->status == 0) return folder;
-  return Fail(exit->status == ExitStatus(ErrorCode::kMissing) ? ErrorCode::kMissing
+  ASSIGN_OR_RETURN(const EndedChild child,
+                   RunToEnd({.argv = {python, ShareDirectory() / "python", "unpack", "--out",
+                                      folder.path(), "--", given}}));
+  if (child.status == 0) return folder;
+  return Fail(child.status == ExitStatus(ErrorCode::kMissing) ? ErrorCode::kMissing
                                                               : ErrorCode::kInvalidInput,
               given + " cannot be read as problems");
 }

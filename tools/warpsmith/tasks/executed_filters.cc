@@ -3,7 +3,7 @@
 #include <sstream>
 
 #include "common/runtime/files.h"
-#include "common/runtime/subprocess.h"
+#include "common/runtime/run_to_end.h"
 #include "common/wire/json.h"
 #include "tools/warpsmith/process/programs.h"
 
@@ -33,25 +33,20 @@ Result<std::vector<synthesis::FilterVerdict>> RunExecutedFilters(
   RETURN_IF_ERROR(WriteFileAtomically(input, JsonLine(array), Sync::kNo));
 
   // PyTorch warns about some ablated references, so the oracle's messages appear only on failure.
-  const SubprocessOptions options{.argv = {oracle, "--filter-tasks", input},
-                                  .stdout_path = folder.path() / "verdicts",
-                                  .stderr_path = folder.path() / "messages"};
-  ASSIGN_OR_RETURN(auto child, Subprocess::Start(options));
-  std::optional<ExitReport> exit;
-  while (!exit) exit = child.Wait(std::chrono::hours(1));
-  if (exit->status == 127)
+  ASSIGN_OR_RETURN(const EndedChild child,
+                   RunToEnd({.argv = {oracle, "--filter-tasks", input}}, {.capture = {1, 2}}));
+  if (child.status == 127)
     return Fail(ErrorCode::kMissing, oracle + " cannot be loaded: run tools/setup, then build");
 
-  ASSIGN_OR_RETURN(const std::string text, ReadFile(options.stdout_path));
   std::vector<synthesis::FilterVerdict> verdicts;
-  std::istringstream lines(text);
+  std::istringstream lines(child.captured.at(1));
   for (std::string word; std::getline(lines, word);) {
     ASSIGN_OR_RETURN(verdicts.emplace_back(), ParseFilterVerdict(word));
   }
-  if (exit->status != 0 || verdicts.size() != requests.size())
-    return Fail(ErrorCode::kInternal,
-                "the oracle could not run the filters, so no suite was written\n" +
-                    ReadFile(options.stderr_path).value_or(""));
+  if (child.status != 0 || verdicts.size() != requests.size())
+    return Fail(
+        ErrorCode::kInternal,
+        "the oracle could not run the filters, so no suite was written\n" + child.captured.at(2));
   return verdicts;
 }
 

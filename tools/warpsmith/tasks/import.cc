@@ -5,10 +5,12 @@
 #include <fmt/format.h>
 
 #include "common/lowering/problem_import.h"
+#include "common/model/candidates/file_sections.h"
 #include "common/model/tensors/tolerance.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
-#include "common/runtime/subprocess.h"
+#include "common/runtime/run_to_end.h"
+#include "common/suite/candidate_files.h"
 #include "common/suite/plan_file.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/process/programs.h"
@@ -35,6 +37,11 @@ Result<int> RunImport(const ImportOptions& options) {
   script.argv = {python, (ShareDirectory() / "python").string(), options.format};
   const bool is_python = options.format != "kernelbench" && options.kernel.ends_with(".py");
   if (!options.kernel.empty() && !is_python) RETURN_IF_ERROR(CheckCandidate(options.kernel));
+  if (is_python) {
+    ASSIGN_OR_RETURN(const std::string source, ReadCandidate({options.kernel}));
+    if (SplitFiles(source, /*starts_in_python=*/true).size() > 1)
+      return Fail(ErrorCode::kInvalidInput, "a candidate of several files cannot be exported");
+  }
   const auto pass = [&](const std::string& flag, const std::vector<std::string>& values) {
     for (const std::string& value : values)
       if (!value.empty()) script.argv.push_back(flag + "=" + value);
@@ -57,12 +64,10 @@ Result<int> RunImport(const ImportOptions& options) {
   AddSandboxFlag(script.argv);
   script.argv.push_back("--");
   script.argv.insert(script.argv.end(), options.inputs.begin(), options.inputs.end());
-  ASSIGN_OR_RETURN(auto child, Subprocess::Start(script));
-  std::optional<ExitReport> exit;
-  while (!exit) exit = child.Wait(std::chrono::hours(1));
-  if (exit->signal != 0)
-    return Fail(ErrorCode::kInternal, fmt::format("it was ended by signal {}", exit->signal));
-  return exit->status;  // the script has said why
+  ASSIGN_OR_RETURN(const EndedChild child, RunToEnd(script));
+  if (child.signal != 0)
+    return Fail(ErrorCode::kInternal, fmt::format("it was ended by signal {}", child.signal));
+  return child.status;  // the script has said why
 }
 
 void AddImport(CLI::App* app, Invocation* action) {

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "common/runtime/subprocess.h"
+#include "common/runtime/run_to_end.h"
 #include "evaluator/oracle/lint_cache.h"
 #include "tools/warpsmith/process/programs.h"
 
@@ -27,15 +27,13 @@ Result<int> RunReferences(const std::vector<std::string>& suites, const std::str
   SubprocessOptions options;
   options.argv = {oracle, "--lint", device};
   options.argv.insert(options.argv.end(), suites.begin(), suites.end());
-  ASSIGN_OR_RETURN(auto child, Subprocess::Start(options));
-  std::optional<ExitReport> exit;
-  while (!exit) exit = child.Wait(std::chrono::hours(1));
-  if (exit->signal != 0)
+  ASSIGN_OR_RETURN(const EndedChild child, RunToEnd(options));
+  if (child.signal != 0)
     return Fail(ErrorCode::kInternal,
-                fmt::format("running the references was ended by signal {}", exit->signal));
-  if (exit->status == 127)  // the system's word, already said why
+                fmt::format("running the references was ended by signal {}", child.signal));
+  if (child.status == 127)  // the system's word, already said why
     return Fail(ErrorCode::kMissing, oracle + " cannot be loaded: run tools/setup, then build");
-  return exit->status;
+  return child.status;
 }
 
 }  // namespace warpsmith

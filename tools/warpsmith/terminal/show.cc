@@ -146,11 +146,12 @@ int EvaluationStatus(const Outcome& outcome) {
   if (IsCorrect(outcome)) return 0;
   const auto* infrastructure = std::get_if<Infrastructure>(&outcome);
   if (!infrastructure) return 1;
-  if (IsUnsupportedCode(*infrastructure) || IsMissingPart(*infrastructure))
-    return ExitStatus(ErrorCode::kMissing);
   switch (infrastructure->kind) {
+    case InfrastructureKind::kUnsupported:
+    case InfrastructureKind::kMissingPart:
     case InfrastructureKind::kDriver:
     case InfrastructureKind::kUnsupportedArchitecture: return ExitStatus(ErrorCode::kMissing);
+    case InfrastructureKind::kRefusedSizes:
     case InfrastructureKind::kDisk:
     case InfrastructureKind::kOutOfMemory: return ExitStatus(ErrorCode::kExhausted);
     case InfrastructureKind::kBadTask: return ExitStatus(ErrorCode::kInvalidInput);

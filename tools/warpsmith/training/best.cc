@@ -8,7 +8,7 @@
 #include "common/client/client.h"
 #include "common/client/json.h"
 #include "common/client/paging.h"
-#include "common/model/candidates/triton_source.h"
+#include "common/model/candidates/candidate.h"
 #include "common/model/outcomes/outcome.h"
 #include "common/model/tasks/plan.h"
 #include "common/runtime/files.h"

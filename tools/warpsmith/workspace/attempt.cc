@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "common/episode/tool_work.h"
+#include "common/lowering/imported_files.h"
 #include "common/model/episodes/agent_steps.h"
 #include "common/serving/core/reply_json.h"
-#include "common/suite/imported_files.h"
 #include "generator/aten/shell/default_kernels.h"
 #include "policy/agent/workspace_flags.h"
 #include "policy/agent/workspace_template.h"
@@ -87,7 +87,7 @@ class RecordedAttempts : public AttemptService {
           ToolCall call = AnswerOfCall(calls[i], wanted[i], evaluation);
           OpponentTiming timing;
           if (opponent && call.speedup > 0)
-            timing = CompareWithOpponent(*opponent, of_opponent, evaluation, call);
+            timing = CompareWithOpponent(*opponent, of_opponent, wanted[i], evaluation, call);
           if (has_kernel && wanted[i].query == TaskQuery::kBaseline)
             call.result += OpponentTimeLines(of_opponent);
           if (wanted[i].query == TaskQuery::kNone)
@@ -102,8 +102,9 @@ class RecordedAttempts : public AttemptService {
     Json arguments = ParseServerJson(call.arguments);
     if (!arguments.contains("candidate")) return call;
     const std::array folders{std::filesystem::path(folder_)};
-    ASSIGN_OR_RETURN(const std::string source, WithImportedFiles(TextIn(arguments, "candidate"),
-                                                                 record_.task, folders, "//"));
+    ASSIGN_OR_RETURN(const std::string source,
+                     WithImportedFiles(TextIn(arguments, "candidate"), record_.task, folders,
+                                       MarkerStyle::kSlashes));
     arguments["candidate"] = source;
     return ToolRequest{call.name, JsonLine(arguments)};
   }

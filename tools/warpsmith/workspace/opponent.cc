@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <vector>
 
+#include "common/episode/tool_text.h"
 #include "common/model/outcomes/baselines.h"
 #include "common/model/outcomes/outcome.h"
 #include "common/model/outcomes/profile_text.h"
@@ -70,7 +70,8 @@ std::string OpponentTimeLines(const Evaluation& of_opponent) {
 }
 
 OpponentTiming CompareWithOpponent(const Opponent& opponent, const Evaluation& of_opponent,
-                                   const Evaluation& evaluation, ToolCall& call) {
+                                   const WantedEvaluation& wanted, const Evaluation& evaluation,
+                                   ToolCall& call) {
   const std::string title = OpponentTitle(opponent);
   const std::optional<Versus> versus = VersusOpponent(opponent, of_opponent, evaluation);
   std::string text = "not compared with " + title + ", which has no timing on the same cases";
@@ -80,12 +81,8 @@ OpponentTiming CompareWithOpponent(const Opponent& opponent, const Evaluation& o
                        versus->comparison == Comparison::kFaster   ? "which beats it"
                        : versus->comparison == Comparison::kSlower ? "which is slower"
                                                                    : "which is a tie");
-  // A timed kernel's result starts with its verdict, a colon and its speed-up over PyTorch.
-  call.result.insert(std::min(call.result.find(':'), call.result.size()),
-                     ": " + text + "\nagainst PyTorch");
-  if (opponent.is_kernel())
-    call.result.insert(std::min(call.result.find('\n'), call.result.size()),
-                       OpponentTimeLines(of_opponent));
+  if (opponent.is_kernel()) text += OpponentTimeLines(of_opponent);
+  call.result = ToolResultText(wanted, evaluation, text);
   return versus ? OpponentTiming{versus->speedup, versus->comparison} : OpponentTiming();
 }
 

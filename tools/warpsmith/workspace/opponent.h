@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "common/episode/tool_work.h"
 #include "policy/agent/core/attempt_log.h"
 #include "schema/outcome.h"
 #include "schema/task.h"
@@ -37,6 +38,7 @@ struct Opponent {
 // kernel needs `of_opponent`, in which it was timed in turns with the same eager baseline.
 [[nodiscard]] OpponentTiming CompareWithOpponent(const Opponent& opponent,
                                                  const Evaluation& of_opponent,
+                                                 const WantedEvaluation& wanted,
                                                  const Evaluation& evaluation, ToolCall& call);
 
 }  // namespace warpsmith

@@ -8,14 +8,14 @@
 #include <utility>
 
 #include "common/client/client.h"
-#include "common/model/candidates/triton_source.h"
+#include "common/lowering/imported_files.h"
+#include "common/model/candidates/candidate.h"
 #include "common/model/devices/device_kind.h"
 #include "common/model/episodes/agent_steps.h"
 #include "common/model/outcomes/baselines.h"
 #include "common/model/outcomes/outcome.h"
 #include "common/model/runs/run.h"
 #include "common/runtime/files.h"
-#include "common/suite/imported_files.h"
 #include "policy/agent/workspace_template.h"
 #include "tools/warpsmith/evaluation/eval_inputs.h"
 #include "tools/warpsmith/evaluation/judging.h"

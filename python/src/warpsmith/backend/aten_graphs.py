@@ -14,7 +14,8 @@ import torch
 from torch._dynamo.utils import counters
 from torch._subclasses.fake_tensor import FakeTensor
 
-from warpsmith.backend import compilation, internals
+from warpsmith.backend import compilation
+from warpsmith.backend.internals import inductor
 
 
 class _Traced(Exception):
@@ -50,7 +51,7 @@ def trace(
     patches = {**settings, "freezing_discard_parameters": False}
     try:
         # DDP's optimizer infers from this counter that the back end returns AOTAutograd's code.
-        with mock.patch.dict(counters["aot_autograd"]), internals.without_autograd_cache():
+        with mock.patch.dict(counters["aot_autograd"]), inductor.without_autograd_cache():
             if compile:
                 compilation.compile_pinned(
                     copied, inputs, backwards, inner_compile=stop, config_patches=patches

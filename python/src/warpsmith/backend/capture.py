@@ -16,16 +16,9 @@ from typing import Any
 import torch
 from torch.utils import _pytree as pytree
 
-from warpsmith.backend import (
-    compilation,
-    extraction,
-    guards,
-    internals,
-    layouts,
-    modules,
-    operations,
-)
+from warpsmith.backend import compilation, extraction, guards, layouts, modules, operations
 from warpsmith.backend.extraction import Occurrence
+from warpsmith.backend.internals import dynamo, schemas
 from warpsmith.backend.region import Region
 from warpsmith.backend.user_state import preserved
 from warpsmith.importer.instance import state_of
@@ -142,7 +135,7 @@ class Recording:
 
     def time(self, target: Any, args: Any, kwargs: Any) -> float:
         """Returns the time of an operation that has just run, which was its warm-up."""
-        if internals.is_mutating(target):
+        if schemas.is_mutating(target):
             return 0.0
         leaves = pytree.tree_leaves((args, kwargs))
         key = str(
@@ -262,7 +255,7 @@ def _marked_dynamic(arguments: Any) -> Iterator[None]:
     for tensor, before in attributes:
         tensor.__dict__ = {k: set(v) if isinstance(v, set) else v for k, v in before.items()}
         for axis in _dynamic_axes(tensor):
-            internals.mark_dynamic(tensor, axis)
+            dynamo.mark_dynamic(tensor, axis)
     try:
         yield
     finally:
@@ -282,7 +275,7 @@ def _record(
         return RecordedGraph(recording, module, places)
 
     def backend(module: Any, inputs: Sequence[Any]) -> Any:
-        internals.note_frame()
+        dynamo.note_frame()
         compiled = run(module, inputs, recorded)
 
         def call(*arguments: Any) -> Any:
@@ -303,9 +296,9 @@ def _record(
         with _marked_dynamic((args, kwargs) if symbolic else ()):
             return forward(module, *args, **kwargs)
 
-    forward = internals.compile_function(modules.new_original_forward(), backend, remember)
+    forward = dynamo.compile_function(modules.new_original_forward(), backend, remember)
     module = modules.routed_copy(target, runner)
-    with internals.isolated(), preserved(module) as watch:
+    with dynamo.isolated(), preserved(module) as watch:
         for call in calls:
             call(module)
     return recording

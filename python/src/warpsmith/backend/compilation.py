@@ -14,7 +14,9 @@ from torch._dynamo.backends.common import aot_autograd
 from torch._functorch.partitioners import default_partition
 from torch.utils._ordered_set import OrderedSet
 
-from warpsmith.backend import compared_values, internals, round_trips
+from warpsmith import pytorch_releases
+from warpsmith.backend import compared_values, round_trips
+from warpsmith.backend.internals import dynamo, inductor
 from warpsmith.backend.python_numbers import following_changes
 
 # A transformation receives an ATen GraphModule, and whether it is a backward graph.
@@ -81,7 +83,9 @@ def _keeping_mutation_order() -> Any:
 
     To fuse loops on a CPU, PyTorch 2.11 derives a node's dependencies again from its memory
     accesses. It loses those that order a mutation, so a `scatter` can run before its target exists.
+    PyTorch 2.16 keeps them.
     """
+    pytorch_releases.require("2.11", "2.16")
     from torch._inductor.dependencies import StarDep, WeakDep
     from torch._inductor.scheduler import SchedulerNode
 
@@ -93,7 +97,7 @@ def _keeping_mutation_order() -> Any:
         accesses = node.read_writes.with_read(OrderedSet(ordering))
         node.set_read_writes(accesses.rename(node.mutation_renames))
 
-    return mock.patch.object(SchedulerNode, "recompute_size_and_body", keeping)
+    return pytorch_releases.patch(SchedulerNode, "recompute_size_and_body", keeping, "2.11")
 
 
 def _own_cache_key(users_tag: str, tag: str = "") -> Any:
@@ -106,6 +110,7 @@ def compile_pinned(
     module: Any, inputs: Sequence[Any], backwards: list[Any] | None = None, **kwargs: Any
 ) -> Any:
     """Calls `compile_fx`. The setting `custom_partitioner_fn` would change the cache key."""
+    pytorch_releases.require("2.11", "2.16")
     from torch._inductor import compile_fx
 
     partition = compile_fx.partition_fn
@@ -145,7 +150,7 @@ def run_inductors_graphs(module: Any, inputs: Sequence[Any], build: Transformati
     def inner(graph: Any, _: Any, is_backward: bool = False, **settings: Any) -> Any:
         return _built(build, graph, is_backward)
 
-    with internals.without_autograd_cache():
+    with inductor.without_autograd_cache():
         return compile_pinned(module, inputs, inner_compile=inner)
 
 
@@ -194,8 +199,8 @@ def compile_module(module: Any, inputs: Sequence[Any]) -> Callable[..., Any]:
 def torch_compile(function: Callable[..., Any]) -> Callable[..., Any]:
     """Returns `torch.compile(function)` with the repairs, and `isolated` can undo its work."""
 
-    def inductor(module: Any, inputs: Sequence[Any]) -> Any:
-        internals.note_frame()
+    def backend(module: Any, inputs: Sequence[Any]) -> Any:
+        dynamo.note_frame()
         return run_inductor(module, inputs, {}, None, "")
 
-    return torch.compile(function, backend=inductor)  # type: ignore[no-any-return]
+    return torch.compile(function, backend=backend)  # type: ignore[no-any-return]

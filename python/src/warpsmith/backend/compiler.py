@@ -11,8 +11,9 @@ from typing import Any
 
 import torch
 
-from warpsmith.backend import compilation, dispatch, extraction, internals, layouts
+from warpsmith.backend import compilation, dispatch, extraction, layouts
 from warpsmith.backend.extraction import Occurrence
+from warpsmith.backend.internals import dynamo, fake_values, inductor
 from warpsmith.backend.operations import is_random, value_of
 from warpsmith.backend.region import digest
 from warpsmith.backend.store import Entry, device_name
@@ -36,7 +37,7 @@ def _distance(entry: Entry, slots: Sequence[Any]) -> Any:
     ]
     for found, expected in zip(slots, entry.region.slots(dims), strict=True):
         terms += [found - expected, expected - found]
-    distinct = {internals.expression(term): term for term in terms}
+    distinct = {fake_values.expression(term): term for term in terms}
     if any(isinstance(term, int) and term > 0 for term in distinct):
         return 1
     symbolic = [term for key, term in distinct.items() if not isinstance(key, int)]
@@ -52,10 +53,10 @@ def _is_covered(place: Occurrence, entries: Sequence[Entry], is_backward: bool) 
     """
     values = [source.value(value_of(source.node)) for source in place.dims]
     dims = dict(zip(place.region.dims, values, strict=True))
-    if dims and not is_backward and internals.may_guard(values[0]):
+    if dims and not is_backward and fake_values.may_guard(values[0]):
         slots = place.region.slots(dims)
         bool(functools.reduce(torch.sym_min, [_distance(entry, slots) for entry in entries]) <= 0)
-    slots = place.region.slots({name: internals.hint(size) for name, size in dims.items()})
+    slots = place.region.slots({name: fake_values.hint(size) for name, size in dims.items()})
     return any(entry.dims_for(slots) is not None for entry in entries)
 
 
@@ -81,7 +82,7 @@ def _settings_for_ordered_draws(graph: Any) -> dict[str, Any]:
     def last_pass(final: Any) -> None:
         if users_pass:
             users_pass(final)
-        internals.run_in_order(final, _draws(final))
+        inductor.run_in_order(final, _draws(final))
 
     return {"reorder_for_locality": False, "post_grad_custom_post_pass": last_pass}
 
@@ -91,12 +92,12 @@ class _Rewriter:
 
     def __init__(self, graph: Any, is_eager: bool) -> None:
         self._graph, self._is_eager = graph, is_eager
-        self._has_cpp_wrapper = not is_eager and internals.writes_cpp_wrapper()
+        self._has_cpp_wrapper = not is_eager and inductor.writes_cpp_wrapper()
         self._replaced: dict[Any, Any] = {}
 
     def _add(self, like: Any, target: Any, *args: Any) -> Any:
         node = self._graph.call_function(target, args)
-        node.meta["val"] = internals.evaluate_fake(target, torch.fx.map_arg(args, value_of), like)
+        node.meta["val"] = fake_values.evaluate_fake(target, torch.fx.map_arg(args, value_of), like)
         return node
 
     def replace(self, place: Occurrence, site: str) -> None:
@@ -158,7 +159,7 @@ class Compiler:
         """Returns a back end that is `outer` with these kernels, or None if there is none."""
         if isinstance(outer, Compiler) and outer._compile == self._compile:
             return Compiler(outer._entries + self._entries, self._compile, outer._settings)
-        settings = internals.settings_if_inductor(outer)
+        settings = dynamo.settings_if_inductor(outer)
         return (
             Compiler(self._entries, True, settings)
             if self._compile and settings is not None
@@ -187,7 +188,7 @@ class Compiler:
         rewriter = _Rewriter(module.graph, is_eager)
         for place, site in sites:
             rewriter.replace(place, site)
-        internals.sort_topologically(module.graph, _draws(module.graph))
+        inductor.sort_topologically(module.graph, _draws(module.graph))
         module.graph.eliminate_dead_code()
         module.recompile()
 
@@ -206,17 +207,17 @@ class Compiler:
         if not self._compile:
             layouts.restore_traced(module)
             return module.forward
-        with internals.inductor_config.patch(_settings_for_ordered_draws(module.graph)):
+        with inductor.inductor_config.patch(_settings_for_ordered_draws(module.graph)):
             return compilation.compile_module(module, inputs)
 
     def __call__(self, module: Any, inputs: Sequence[Any]) -> Any:
-        internals.note_frame()
+        dynamo.note_frame()
         if self._compile:
             transform = self._prepare_for_inductor if self._entries else None
             tag = digest([_RULES_VERSION, *sorted(self._groups.values())])
             try:
                 return compilation.run_inductor(module, inputs, self._settings, transform, tag)
-            except internals.InductorError as error:
+            except inductor.InductorError as error:
                 cause = str(error).partition("\n")[0]
                 warnings.warn(
                     f"Inductor failed on a graph, which runs eagerly: {cause}", stacklevel=1

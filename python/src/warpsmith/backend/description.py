@@ -16,9 +16,10 @@ from typing import Any
 import torch
 from torch.fx.node import map_aggregate
 
-from warpsmith.backend import aten_graphs, capture, extraction, internals, operations
+from warpsmith.backend import aten_graphs, capture, extraction, operations
 from warpsmith.backend.capture import Place
 from warpsmith.backend.extraction import Occurrence, Port
+from warpsmith.backend.internals import fake_values, schemas
 from warpsmith.backend.operations import value_of
 from warpsmith.backend.region import Region, Value
 
@@ -39,9 +40,11 @@ class Layout:
         """Returns None for anything but a strided tensor whose sizes are known."""
         if not torch.is_tensor(value) or value.layout != torch.strided or value.is_nested:
             return None
-        if not all(map(internals.has_hint, (*value.shape, *value.stride()))):
+        if not all(map(fake_values.has_hint, (*value.shape, *value.stride()))):
             return None
-        shape, strides = (tuple(map(internals.hint, one)) for one in (value.shape, value.stride()))
+        shape, strides = (
+            tuple(map(fake_values.hint, one)) for one in (value.shape, value.stride())
+        )
         return cls(shape, value.dtype, value.device, strides)
 
     def empty(self) -> Any:
@@ -108,10 +111,10 @@ class Graph:
                 (call.args, call.kwargs), lambda a: nodes[a.name] if isinstance(a, Value) else a
             )
             is_item = call.target == _GETITEM
-            target = operator.getitem if is_item else internals.operator_named(call.target)
+            target = operator.getitem if is_item else schemas.operator_named(call.target)
             nodes[name] = graph.call_function(target, args, kwargs)
         graph.output(tuple(nodes[name] for name in self.outputs))
-        with internals.making_fakes():
+        with fake_values.making_fakes():
             for name, node in nodes.items():
                 if layout := self.layout_of(name):
                     node.meta["val"] = layout.empty()
@@ -123,7 +126,7 @@ def _portable_name(node: Any) -> str | None:
     """Returns the name of an operator that every process has and whose result is defined."""
     if node.target is operator.getitem:
         return _GETITEM
-    if not internals.is_operator(node.target) or node.target.namespace not in ("aten", "prims"):
+    if not schemas.is_operator(node.target) or node.target.namespace not in ("aten", "prims"):
         return None
     if node.target is torch.ops.aten.view.default:
         return "aten.reshape.default"  # A view fails where the real strides are not the fake ones.
@@ -131,7 +134,7 @@ def _portable_name(node: Any) -> str | None:
 
 
 def _static(place: Occurrence) -> Occurrence:
-    sizes = [internals.hint(source.value(value_of(source.node))) for source in place.dims]
+    sizes = [fake_values.hint(source.value(value_of(source.node))) for source in place.dims]
     region = place.region.at(dict(zip(place.region.dims, sizes, strict=True)))
     return dataclasses.replace(place, region=region, dims=[])
 
@@ -144,7 +147,7 @@ def _graph(module: Any, forward: Graph | None) -> Graph:
     outputs: list[Any] = []
     for node in module.graph.nodes:
         value = value_of(node)
-        if (number := internals.number_of(value)) is not None:
+        if (number := fake_values.number_of(value)) is not None:
             known[node] = number
             continue
         layout, name = Layout.of(value), _portable_name(node)

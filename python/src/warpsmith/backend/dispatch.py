@@ -15,7 +15,8 @@ from typing import Any
 
 import torch
 
-from warpsmith.backend import counter, internals, sizes
+from warpsmith.backend import counter, sizes
+from warpsmith.backend.internals import inductor
 from warpsmith.backend.region import Region, digest
 from warpsmith.backend.store import Entry, by_preference, settings_of
 from warpsmith.execution.executor import Executor
@@ -151,4 +152,4 @@ torch.library.register_fake(
 
 run_single_output_region = torch.ops.warpsmith.single_output_region.default
 run_region = torch.ops.warpsmith.region.default
-internals.call_without_dispatcher(run_region, run_directly)
+inductor.call_without_dispatcher(run_region, run_directly)

@@ -16,7 +16,8 @@ from typing import Any
 
 import torch
 
-from warpsmith.backend import compared_values, internals, operations, partition, sizes
+from warpsmith.backend import compared_values, operations, partition, sizes
+from warpsmith.backend.internals import fake_values, schemas
 from warpsmith.backend.operations import Role, memory_order, name_of, value_of
 from warpsmith.backend.region import Region
 from warpsmith.importer.problem import DTYPES
@@ -77,7 +78,7 @@ def inverse(order: Sequence[int]) -> list[int]:
 
 
 def _is_same_shape(first: Sequence[Any], second: Sequence[Any]) -> bool:
-    return list(map(internals.expression, first)) == list(map(internals.expression, second))
+    return list(map(fake_values.expression, first)) == list(map(fake_values.expression, second))
 
 
 def _reshape(term: _Term, shape: Sequence[Any]) -> _Term:
@@ -114,7 +115,7 @@ def _order_of(name: str, rank: int, settings: Sequence[Any]) -> list[int]:
 
 def _attention(target: Any, args: Any, kwargs: Any) -> tuple[Any, Any, Any]:
     """Returns the public call that equals the first result of a device's attention kernel."""
-    named = internals.arguments_by_name(target, args, kwargs)
+    named = schemas.arguments_by_name(target, args, kwargs)
     settings = {
         "attn_mask": named.get("attn_mask") or named.get("attn_bias"),
         "is_causal": named.get("is_causal", False),
@@ -184,7 +185,7 @@ class _Terms:
     def of(self, node: Any) -> Any:
         value = value_of(node)
         if isinstance(value, (int, torch.SymInt)):
-            self.available.setdefault(internals.expression(value), (node, None))
+            self.available.setdefault(fake_values.expression(value), (node, None))
             return value
         if node not in self._terms:
             if self._is_input(node):
@@ -198,7 +199,7 @@ class _Terms:
     def _input(self, node: Any) -> _Term:
         tensor = value_of(node)
         for axis, size in enumerate(tensor.shape):
-            self.available.setdefault(internals.expression(size), (node, axis))
+            self.available.setdefault(fake_values.expression(size), (node, axis))
         order = memory_order(tensor)
         term = _Term(shape=[tensor.shape[axis] for axis in order], port=Port(node, order))
         return _permute(term, inverse(order))
@@ -251,7 +252,7 @@ class _Writer:
         self._names: dict[_Term, str] = {}
 
     def _slot(self, size: Any) -> int:
-        self.slots.append(internals.expression(size))
+        self.slots.append(fake_values.expression(size))
         return len(self.slots) - 1
 
     def tensor(self, node: Any, shape: Sequence[Any]) -> list[Any]:
@@ -281,7 +282,7 @@ class _Writer:
             self.graph["inputs"].append(self.tensor(term.port.node, term.shape))
             return self._names[term]
         is_item = term.operator is operator.getitem
-        sized = {} if is_item else internals.size_parameters(term.operator)
+        sized = {} if is_item else schemas.size_parameters(term.operator)
         flags = itertools.chain(sized.values(), itertools.repeat(False))
         args = list(map(self._argument, term.args, flags))
         kwargs = {key: self._argument(term.kwargs[key], sized[key]) for key in sorted(term.kwargs)}

@@ -11,8 +11,8 @@ from typing import Any
 
 import torch
 
-from warpsmith.backend import internals
 from warpsmith.backend.extraction import inverse
+from warpsmith.backend.internals import fake_values
 from warpsmith.backend.operations import is_dense, memory_order, value_of
 
 aten = torch.ops.aten
@@ -38,7 +38,7 @@ def _in_memory_order(tensor: Any, order: Sequence[int]) -> Any:
 
 def _has_dense_layout(value: Any) -> bool:
     is_strided = isinstance(value, torch.Tensor) and value.layout == torch.strided
-    return is_strided and all(map(internals.has_hint, value.shape)) and is_dense(value)
+    return is_strided and all(map(fake_values.has_hint, value.shape)) and is_dense(value)
 
 
 def restore_traced(module: Any) -> None:

@@ -14,7 +14,7 @@ from typing import Any, Protocol
 import torch
 from torch.utils import _pytree as pytree
 
-from warpsmith.backend import internals
+from warpsmith.backend.internals import dynamo
 from warpsmith.importer.instance import state_of
 
 _numbers = itertools.count()
@@ -51,7 +51,7 @@ def register(runner: JoiningRunner) -> int:
 def _join_compilation(key: int) -> None:
     """Dynamo runs this function while it traces, and accepts only constant arguments."""
     if not torch.compiler.is_exporting():
-        internals.replace_backend(_runners[key].join)
+        dynamo.replace_backend(_runners[key].join)
 
 
 class FunctionModule(torch.nn.Module):  # type: ignore[misc]

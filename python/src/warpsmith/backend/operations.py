@@ -8,7 +8,7 @@ from typing import Any
 
 import torch
 
-from warpsmith.backend import internals
+from warpsmith.backend.internals import fake_values, schemas
 from warpsmith.graphs.decompositions import POINTWISE
 from warpsmith.graphs.support import unsupported_reason
 
@@ -58,7 +58,7 @@ def name_of(node: Any) -> str:
     """Returns an operation's name without its overload. A `getitem` has that of its tuple."""
     if node.target is operator.getitem:
         return name_of(node.args[0])
-    if not internals.is_operator(node.target):
+    if not schemas.is_operator(node.target):
         return ""
     name: str = node.target.overloadpacket.__name__
     namespace = node.target.namespace
@@ -80,10 +80,10 @@ def is_indexing(name: str) -> bool:
 
 def is_random(node: Any) -> bool:
     """Returns whether a node advances a random generator."""
-    if not internals.is_operator(node.target):
+    if not schemas.is_operator(node.target):
         return False
     if is_attention(name_of(node)):
-        named = internals.arguments_by_name(node.target, node.args, node.kwargs)
+        named = schemas.arguments_by_name(node.target, node.args, node.kwargs)
         return bool(named.get("dropout_p"))
     return torch.Tag.nondeterministic_seeded in node.target.tags
 
@@ -95,16 +95,16 @@ def value_of(node: Any) -> Any:
 
 def memory_order(tensor: Any) -> list[int]:
     """Returns the axes from the largest stride to the smallest. An axis of size 1 stays put."""
-    axes = [axis for axis, size in enumerate(tensor.shape) if internals.hint(size) != 1]
-    ordered = iter(sorted(axes, key=lambda axis: -internals.hint(tensor.stride(axis))))
+    axes = [axis for axis, size in enumerate(tensor.shape) if fake_values.hint(size) != 1]
+    ordered = iter(sorted(axes, key=lambda axis: -fake_values.hint(tensor.stride(axis))))
     return [next(ordered) if axis in axes else axis for axis in range(tensor.dim())]
 
 
 def is_dense(tensor: Any) -> bool:
     expected = 1
     for axis in reversed(memory_order(tensor)):
-        size = internals.hint(tensor.shape[axis])
-        if size != 1 and internals.hint(tensor.stride(axis)) != expected:
+        size = fake_values.hint(tensor.shape[axis])
+        if size != 1 and fake_values.hint(tensor.stride(axis)) != expected:
             return False
         expected *= size
     return True
@@ -114,13 +114,13 @@ def _is_supported(value: Any) -> bool:
     if isinstance(value, (tuple, list)):
         return True  # Each `getitem` is checked by itself.
     if not isinstance(value, torch.Tensor):
-        return isinstance(value, (int, torch.SymInt)) and internals.has_hint(value)
+        return isinstance(value, (int, torch.SymInt)) and fake_values.has_hint(value)
     return (
         value.layout == torch.strided
         and value.device.type in ("cpu", "cuda")
         and value.dim() <= _MAX_RANK
-        and all(map(internals.has_hint, (*value.shape, *value.stride())))
-        and all(internals.hint(size) > 0 for size in value.shape)
+        and all(map(fake_values.has_hint, (*value.shape, *value.stride())))
+        and all(fake_values.hint(size) > 0 for size in value.shape)
     )
 
 
@@ -143,7 +143,7 @@ def _uses_only_first_result(node: Any) -> bool:
 
 def _is_depthwise(node: Any) -> bool:
     weight, transposed, groups = value_of(node.args[1]), node.args[6], node.args[8]
-    return not transposed and groups != 1 and internals.hint(weight.shape[1]) == 1
+    return not transposed and groups != 1 and fake_values.hint(weight.shape[1]) == 1
 
 
 def _role_by_name(node: Any) -> Role:
@@ -159,7 +159,7 @@ def _role_by_name(node: Any) -> Role:
         return Role.OPAQUE
     if name in FUSIBLE or name in _PRIMITIVES:
         return Role.FUSIBLE
-    if not name or name.startswith(_UNDEFINED) or internals.is_mutating(node.target):
+    if not name or name.startswith(_UNDEFINED) or schemas.is_mutating(node.target):
         return Role.OPAQUE
     return Role.OPAQUE if is_random(node) else Role.LIBRARY
 

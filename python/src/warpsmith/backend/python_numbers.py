@@ -20,7 +20,9 @@ from torch.fx.passes import _tensorify_python_scalars as tensorify
 from torch.utils._sympy import functions as symbolic_functions
 from torch.utils._sympy.symbol import SymT, symbol_is_type
 
-from warpsmith.backend.internals import has_hint, without_autograd_cache
+from warpsmith import pytorch_releases
+from warpsmith.backend.internals.fake_values import has_hint
+from warpsmith.backend.internals.inductor import without_autograd_cache
 
 _first_floats: weakref.WeakKeyDictionary[Any, dict[str, float]] = weakref.WeakKeyDictionary()
 
@@ -91,6 +93,7 @@ def following_changes(module: Any) -> Iterator[None]:
     integers. A hit would therefore run with the float of an earlier call or process. Inductor's own
     cache stays on, because its key contains the constant.
     """
+    pytorch_releases.require("2.11", "2.16")
     _fix_integer_exponents(module)
     inputs = [node.meta.get("example_value") for node in module.graph.find_nodes(op="placeholder")]
     with contextlib.ExitStack() as stack:

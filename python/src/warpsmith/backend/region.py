@@ -26,7 +26,8 @@ from typing import Any
 
 import torch
 
-from warpsmith.backend import internals, operations, sizes
+from warpsmith.backend import operations, sizes
+from warpsmith.backend.internals import schemas
 
 
 def digest(value: Any) -> str:
@@ -181,7 +182,7 @@ class Region:
 
         for step in self.at(dims).steps():
             kwargs = {keyword: resolved(given) for keyword, given in step.kwargs.items()}
-            if step.operator is not operator.getitem and internals.is_factory(step.operator):
+            if step.operator is not operator.getitem and schemas.is_factory(step.operator):
                 kwargs["device"] = torch.device(device)
             args = tuple(resolved(step.args))
             nodes[step.name] = graph.call_function(step.operator, args, kwargs)

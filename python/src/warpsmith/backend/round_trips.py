@@ -10,7 +10,7 @@ from typing import Any
 
 import torch
 
-from warpsmith.backend import internals
+from warpsmith.backend.internals import fake_values
 
 _CONVERSIONS = ("to", "type", "type_as", "half", "bfloat16", "float", "double")
 
@@ -24,7 +24,7 @@ torch.library.register_autograd("warpsmith::rounded", lambda _, gradient: gradie
 def _float_bytes(node: Any) -> int:
     """Returns 0 unless the node's value is a floating-point tensor without a subclass."""
     value = node.meta.get("example_value")
-    is_float = internals.is_plain_fake(value) and value.is_floating_point()
+    is_float = fake_values.is_plain_fake(value) and value.is_floating_point()
     return int(value.element_size()) if is_float else 0
 
 

@@ -20,7 +20,8 @@ from torch.optim.optimizer import (
 )
 from torch.utils.weak import WeakIdKeyDictionary
 
-from warpsmith.backend import internals, modules
+from warpsmith.backend import modules
+from warpsmith.backend.internals import effects
 from warpsmith.importer.instance import state_of
 
 _OUTSIDE = "_warpsmith_outside_state"
@@ -154,7 +155,7 @@ def find_outside_state(module: Any, calls: Iterable[Callable[[Any], Any]]) -> No
     `module` must be a private copy, because it gets an attribute.
     """
     snapshot = _Snapshot()
-    with _restoring(snapshot, module), internals.observing_state(snapshot.watch):
+    with _restoring(snapshot, module), effects.observing_state(snapshot.watch):
         for call in calls:
             with contextlib.suppress(Exception):  # The capture reports an example's failure.
                 call(modules.plain_copy(module))

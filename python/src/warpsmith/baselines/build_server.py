@@ -38,6 +38,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parent))
 compiler = importlib.import_module("compile")
 isolation = importlib.import_module("isolation")
 precompiled = importlib.import_module("precompiled")
+pytorch_releases = importlib.import_module("pytorch_releases")
 
 LIMIT_S = 1800  # The limit for one package. Autotuning takes a minute or two.
 _NO_TORCH = 3
@@ -105,6 +106,7 @@ class Server:
         self._threads = torch.get_num_threads()
         torch.set_num_threads(1)
         try:
+            pytorch_releases.require("2.11")
             compiler.prepare_inductor()
             from torch._inductor.cpp_builder import CppBuilder
 
@@ -164,6 +166,8 @@ class Server:
         except Exception:
             traceback.print_exc()
             return _NO_TORCH
+        # This covers the patches of Inductor in compile.py, isolation.py and precompiled.py.
+        pytorch_releases.require("2.11")
         if lock:
             lock.hold_except_for_compiler(torch)
         if request.get("code"):

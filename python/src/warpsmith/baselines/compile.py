@@ -27,6 +27,7 @@ import shutil
 import sys
 import tempfile
 import zipfile
+from types import ModuleType
 from typing import Any
 
 RECIPE = 2  # It equals kRecipe in evaluator/oracle/packages.cc, and is part of each package's name.
@@ -75,7 +76,10 @@ extern "C" [[gnu::visibility("hidden")]] void __wrap_GOMP_parallel(void (*body)(
 def record(torch, order):
     """The reference as a graph of operations, and tensors like those that it will be called with."""
     unit = torch.jit.CompilationUnit()
-    known_names = {"torch": torch.ops.aten, "Tensor": torch.Tensor}  # as in C++: operations, no Python
+    operators = ModuleType("torch")  # As in the oracle, it has the dtypes and ATen's operators, but no Python.
+    vars(operators).update({name: value for name, value in vars(torch).items() if isinstance(value, torch.dtype)},
+                           __getattr__=torch.ops.aten.__getattr__)
+    known_names = {"torch": operators, "Tensor": torch.Tensor}
     unit.define(order["reference"] + "\n", known_names.get)
     function = unit.reference
     present = [t for t in order["inputs"] if not t.get("absent")]

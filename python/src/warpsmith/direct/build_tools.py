@@ -18,9 +18,6 @@ from typing import Any
 
 from warpsmith.direct.refusal import Refusal
 
-# This is kCannotBuild of evaluator/oracle/direct_execution.cc.
-_CANNOT_BUILD = "direct execution cannot build native code here: "
-
 
 def extend_path() -> None:
     """Adds the Python environment's programs to PATH, because pip installs ninja there."""
@@ -65,7 +62,8 @@ def extension_problems(cuda: bool) -> list[str]:
 
 def _refuse_for(problems: list[str]) -> None:
     if problems:
-        raise Refusal("unsupported", _CANNOT_BUILD + "; ".join(problems))
+        why = "; ".join(problems)
+        raise Refusal("build_tools", f"direct execution cannot build native code here: {why}")
 
 
 def require(cuda: bool) -> None:

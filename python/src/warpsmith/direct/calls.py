@@ -20,7 +20,6 @@ from warpsmith.importer.solution_entry import construct, module_type, provide_re
 from warpsmith.importer.weight_delivery import load_weights, mapped_state_dict
 from warpsmith.plans.solve import call_solve, find_solve
 from warpsmith.recorder.arguments import labelled, scalar_value
-from warpsmith.recorder.files import sections_of
 from warpsmith.recorder.tracer import KERNELBENCH_SEED, EagerMode
 
 Tensors = Mapping[str, Any]  # These are a set's inputs and outputs by name.
@@ -38,9 +37,9 @@ def solution_folder() -> Path:
     return Path.home() / "solution"
 
 
-def _execute(solution: str, given: Mapping[str, Any]) -> dict[str, Any]:
+def _execute(program: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, Any]:
     """Writes the solution's files, executes the main one, and returns its global names."""
-    main, sections = sections_of(solution)
+    main, sections = program["main_file"], program["files"]
     folder = solution_folder()
     for name, text in sections.items():
         if not (folder / name).exists():  # A newer file would be compiled again.
@@ -56,8 +55,8 @@ def _execute(solution: str, given: Mapping[str, Any]) -> dict[str, Any]:
 class Function:
     """A candidate's `solve`."""
 
-    def __init__(self, solution: str, request: Mapping[str, Any]) -> None:
-        self._solve = find_solve(_execute(solution, {}))
+    def __init__(self, program: Mapping[str, Any], request: Mapping[str, Any]) -> None:
+        self._solve = find_solve(_execute(program, {}))
         specs = [buffer["spec"] for buffer in request["buffers"]]
         self._outputs = [spec["name"] for spec in specs if spec["role"] == "output"]
         self.arguments = {spec["name"] for spec in specs} - set(self._outputs)
@@ -127,9 +126,9 @@ class Solution(_Problem):
 
     _module: Any = None
 
-    def execute(self, solution: str) -> None:
+    def execute(self, program: Mapping[str, Any]) -> None:
         provide_reference(self._names)
-        self._type = module_type(_execute(solution, self._names), self._names, self._published)
+        self._type = module_type(_execute(program, self._names), self._names, self._published)
 
     def bind(self, tensors: Tensors) -> Call:
         if self._module is None:

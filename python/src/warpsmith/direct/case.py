@@ -23,14 +23,14 @@ def _callee(program: Mapping[str, Any], request: Mapping[str, Any], device: Any)
     if not program["solution"]:
         return calls.Reference(program["problem"], request, device)
     if not program["problem"]["source"]:
-        return calls.Function(program["solution"], request)
+        return calls.Function(program, request)
     solution = calls.Solution(program["problem"], request, device)
-    solution.execute(program["solution"])
+    solution.execute(program)
     return solution
 
 
 class Case:
-    """`program` is a DirectProgram, and `request` is a RecordRequest."""
+    """`program` is a DirectProgram with its files, and `request` is a RecordRequest."""
 
     def __init__(
         self, program: Mapping[str, Any], request: Mapping[str, Any], buffers: Buffers

@@ -9,9 +9,6 @@ from typing import Any
 
 from warpsmith.direct.refusal import Refusal
 
-# This is kNoSuchConfig of evaluator/oracle/other_configs.cc.
-_NO_SUCH_CONFIG = "no autotuner has this configuration"
-
 
 @dataclass
 class _Selection:
@@ -53,4 +50,4 @@ def select(number: int) -> None:
 def require_selected() -> None:
     """Ends the oracle's walk once no autotuner of the warm-up has the selected configuration."""
     if _selection.number and not _selection.exists:
-        raise Refusal("unsupported", _NO_SUCH_CONFIG)
+        raise Refusal("no_such_config", "no autotuner has this configuration")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 
 class Refusal(BaseException):
-    """`word` is a RejectionKind or "wrong_shape". A solution's `except Exception` misses it."""
+    """`word` names an outcome of direct_runner.cc. A solution's `except Exception` misses it."""
 
     def __init__(self, word: str, text: str) -> None:
         super().__init__(text)

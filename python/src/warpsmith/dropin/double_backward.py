@@ -13,7 +13,7 @@ from typing import Any
 
 import torch
 
-from warpsmith.backend import internals
+from warpsmith.backend.internals import autograd_nodes, effects
 
 
 def _unsupported(reason: str) -> RuntimeError:
@@ -28,7 +28,7 @@ def obstacle(graph: Any, inputs: Sequence[Any]) -> str | None:
     tensors = list(filter(torch.is_tensor, inputs))
     if not (torch.is_grad_enabled() and any(tensor.requires_grad for tensor in tensors)):
         return None
-    is_random, overwritten = internals.side_effects(graph, inputs)
+    is_random, overwritten = effects.side_effects(graph, inputs)
     if any(map(_is_saved_without_copy, overwritten)):
         return "it overwrites an argument or a weight"
     return "it draws random numbers" if is_random else None
@@ -66,13 +66,15 @@ class _Call:
     def attach(self, results: Sequence[Any]) -> None:
         node = None
         for index, result in enumerate(results):
-            for tensor in (result, internals.base_of(result)) if torch.is_tensor(result) else ():
-                origin, nr = internals.origin_of(tensor)
-                if internals.is_compiled_after(origin, self._saved.grad_fn):
+            for tensor in (
+                (result, autograd_nodes.base_of(result)) if torch.is_tensor(result) else ()
+            ):
+                origin, nr = autograd_nodes.origin_of(tensor)
+                if autograd_nodes.is_compiled_after(origin, self._saved.grad_fn):
                     node, self._results[nr] = origin, (index, tensor is not result)
                     break
         if node is not None:
-            internals.allow_retained_graph(node)
+            autograd_nodes.allow_retained_graph(node)
             node.register_prehook(self._before_backward)
             node.register_hook(self._after_backward)
 
@@ -103,7 +105,7 @@ class _Call:
         with torch.enable_grad():
             inputs = [t.view_as(t) if t.requires_grad else t.clone() for t in tensors]
         by_edge = dict(zip(saved.next_functions, inputs, strict=True))
-        edges = internals.running_node().next_functions
+        edges = autograd_nodes.running_node().next_functions
         wanted = {i: by_edge.get(edges[i]) for i, old in enumerate(compiled) if old is not None}
         given = {nr: new for nr, new in enumerate(output_gradients) if new is not None}
         if not given.keys() <= self._results.keys() or any(t is None for t in wanted.values()):
@@ -112,7 +114,7 @@ class _Call:
         pairs = []
         for nr, gradient in given.items():
             index, is_base = self._results[nr]
-            output = internals.base_of(results[index]) if is_base else results[index]
+            output = autograd_nodes.base_of(results[index]) if is_base else results[index]
             if output.requires_grad:
                 pairs.append((output, gradient))
         if not pairs or not wanted:
@@ -127,7 +129,7 @@ class _Call:
     def _before_backward(self, output_gradients: Sequence[Any]) -> Any:
         """Gives the compiled code stand-ins for the gradients whose result will be recomputed."""
         given = [gradient for gradient in output_gradients if gradient is not None]
-        if not (torch.is_grad_enabled() or any(map(internals.is_transformed_gradient, given))):
+        if not (torch.is_grad_enabled() or any(map(autograd_nodes.is_transformed_gradient, given))):
             return None
         self._output_gradients = output_gradients
         return tuple(
@@ -139,13 +141,13 @@ class _Call:
     def _after_backward(self, compiled: Sequence[Any], _: Sequence[Any]) -> Any:
         output_gradients, self._output_gradients = self._output_gradients, ()
         found = self._recomputed(compiled, output_gradients) if output_gradients else None
-        if not internals.is_graph_retained():
+        if not autograd_nodes.is_graph_retained():
             self._saved = None
         return found
 
 
 class TwiceDifferentiable:
-    """Calls `compiled`, which `internals.keeping_saved_tensors` has compiled from `graph`."""
+    """Calls `compiled`, which `autograd_nodes.keeping_saved_tensors` has compiled from `graph`."""
 
     def __init__(self, graph: Any, compiled: Callable[..., Any]) -> None:
         self._graph, self._compiled = graph, compiled
@@ -161,7 +163,7 @@ class TwiceDifferentiable:
         copied, versions = self._copied, None
         if copied is None:
             versions = {
-                index: internals.version_of(tensor)
+                index: effects.version_of(tensor)
                 for index, tensor in enumerate(tensors)
                 if not _is_saved_without_copy(tensor)
             }
@@ -170,6 +172,6 @@ class TwiceDifferentiable:
         call = _Call(self._graph, arguments, saved)
         results = self._compiled(*arguments)
         if versions is not None:
-            self._copied = {i for i in versions if versions[i] != internals.version_of(tensors[i])}
+            self._copied = {i for i in versions if versions[i] != effects.version_of(tensors[i])}
         call.attach(results)
         return results

@@ -9,7 +9,8 @@ from typing import Any
 
 import torch
 
-from warpsmith.backend import internals, operations
+from warpsmith.backend import operations
+from warpsmith.backend.internals import schemas
 from warpsmith.backend.operations import name_of, value_of
 
 _TRANSPARENT = operations.RESHAPES | operations.COPIES
@@ -44,7 +45,7 @@ def _kind(node: Any) -> Any:
 def _operands(node: Any) -> list[Any]:
     if node.target is operator.getitem:
         return list(node.args)
-    named = internals.arguments_by_name(node.target, node.args, node.kwargs)
+    named = schemas.arguments_by_name(node.target, node.args, node.kwargs)
     return [value for name, value in named.items() if name not in _IGNORED_ARGUMENTS]
 
 

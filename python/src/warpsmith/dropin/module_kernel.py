@@ -18,8 +18,9 @@ from typing import Any
 import torch
 from torch.utils import _pytree as pytree
 
-from warpsmith.backend import counter, dispatch, guards, internals, modules
+from warpsmith.backend import counter, dispatch, guards, modules
 from warpsmith.backend.extraction import inverse
+from warpsmith.backend.internals import fake_values
 from warpsmith.backend.operations import memory_order
 from warpsmith.dropin.graph_matching import Match, match
 from warpsmith.execution import custom_op
@@ -145,10 +146,10 @@ class ModuleKernel:
         specs = [
             (list(map(int, s["shape"])), getattr(torch, s["dtype"])) for s in self._task["inputs"]
         ]
-        reference = internals.trace_functional(
+        reference = fake_values.trace_functional(
             lambda *given: self._executor.reference(given, ""), specs, device
         )
-        graph = internals.trace_functional(
+        graph = fake_values.trace_functional(
             module.forward, [(t.shape, t.dtype) for t in inputs], device
         )
         counts = list(map(len, self._description["inputs"]))

@@ -10,8 +10,9 @@ from typing import Any
 
 import torch
 
-from warpsmith.backend import counter, guards, internals, kernel_calls, modules
+from warpsmith.backend import counter, guards, kernel_calls, modules
 from warpsmith.backend.compiler import Compiler
+from warpsmith.backend.internals import autograd_nodes, dynamo
 from warpsmith.backend.store import Entry
 from warpsmith.dropin import double_backward
 from warpsmith.dropin.module_kernel import ModuleKernel
@@ -50,7 +51,7 @@ class Runner:
         self.has_kernels = description["format"] == 1 or bool(description["entries"])
         self._trains = bool(description.get("trains"))
         self._newest = _Graph()
-        self._forward = internals.compile_function(
+        self._forward = dynamo.compile_function(
             modules.new_original_forward(),
             self._compile_graph,
             self._remember,
@@ -72,7 +73,7 @@ class Runner:
             compiled = graph.forward
             described.difference = f"{obstacle} under autograd, and no example was a training step"
         else:
-            with internals.keeping_saved_tensors():
+            with autograd_nodes.keeping_saved_tensors():
                 compiled = double_backward.TwiceDifferentiable(graph, self._compiler(graph, inputs))
         self._newest = described
 
@@ -95,7 +96,7 @@ class Runner:
 
     def _obstacle(self, module: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> str | None:
         """Returns why a call must bypass Dynamo, or None."""
-        if transform := internals.active_transform():
+        if transform := dynamo.active_transform():
             return f"{transform} is active"
         if not module.recompute_gradients and torch.is_grad_enabled():
             tensors = [*module.parameters(), *modules.named_tensors(module, args, kwargs).values()]
@@ -148,6 +149,6 @@ class Runner:
     def join(self, outer: Any) -> Any:
         """Returns the back end for a `torch.compile` of the user that contains the module."""
         joined = self._compiler.joined(outer)
-        if joined is None and self.has_kernels and internals.name_of_backend(outer) != "warpsmith":
+        if joined is None and self.has_kernels and dynamo.name_of_backend(outer) != "warpsmith":
             self._warn("an optimized module", "the torch.compile around it cannot use its kernels")
         return joined or outer

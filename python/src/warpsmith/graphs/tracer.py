@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ast
 import functools
 import logging
 import math
@@ -31,26 +30,19 @@ Spec = Mapping[str, Any]
 logging.getLogger("torch._subclasses.fake_tensor").setLevel(logging.CRITICAL)
 
 _MARKER_SPACINGS = (0.0314159265, 0.0718281828)
-_OPERATORS = {**arithmetic.OPERATORS, ast.Div: operator.floordiv, ast.Mod: operator.mod}
-_FUNCTIONS: dict[str, Callable[[Any, Any], Any]] = {
+# These operations add no guard on a symbolic dimension.
+_SYMBOLIC_OPERATIONS: arithmetic.Operations = {
+    **arithmetic.OPERATIONS,
+    "/": operator.floordiv,
+    "%": operator.mod,
     "ceil_div": lambda a, b: (a + b - 1) // b,
     "min": torch.sym_min,
     "max": torch.sym_max,
 }
 
 
-def _evaluate(node: ast.expr, dims: Spec) -> Any:
-    """Evaluates a task's expression on symbolic dimensions."""
-    if isinstance(node, ast.BinOp):
-        return _OPERATORS[type(node.op)](_evaluate(node.left, dims), _evaluate(node.right, dims))
-    if isinstance(node, ast.Call) and isinstance(node.func, ast.Name):
-        operands = [_evaluate(operand, dims) for operand in node.args]
-        return functools.reduce(_FUNCTIONS[node.func.id], operands)
-    return arithmetic._value(node, dims)
-
-
 def _sizes(expressions: Any, dims: Spec) -> list[Any]:
-    return [_evaluate(node, dims) for node in arithmetic.expressions(expressions)]
+    return arithmetic.values(expressions, dims, _SYMBOLIC_OPERATIONS)
 
 
 def _cases(task: Spec) -> list[Dims]:

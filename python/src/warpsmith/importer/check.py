@@ -1,5 +1,5 @@
 """Whether a task's reference computes what the problem does: both run in PyTorch, on fresh inputs, at several sizes."""
-import re
+import types
 
 import torch
 from torch.utils._pytree import tree_leaves
@@ -9,21 +9,22 @@ from warpsmith.importer.instance import Instance
 from warpsmith.importer.problem import Unusable
 from warpsmith.importer.suite_text import draw_function, reference
 from warpsmith.importer.tracing import located
+from warpsmith.plans import arithmetic
 
-# As the oracle numbers them (evaluator/oracle/reference.cc).
-NUMBERS = {"uint8": 0, "int8": 1, "int16": 2, "int32": 3, "int64": 4, "float16": 5, "float32": 6, "float64": 7,
-           "bool": 11, "bfloat16": 15, "short": 2, "int": 3, "long": 4, "half": 5, "float": 6, "double": 7,
-           "float8_e5m2": 23, "float8_e4m3fn": 24, "uint16": 27, "uint32": 28, "uint64": 29}
+# `torch` in a reference has ATen's operators and the dtypes of tasks, as in evaluator/oracle/reference.cc.
+_DTYPES = """uint8 int8 int16 int32 int64 float16 float32 float64 bool bfloat16 short int long half float double
+             float8_e5m2 float8_e4m3fn uint16 uint32 uint64""".split()
+_TORCH = types.ModuleType("torch")
+vars(_TORCH).update({name: getattr(torch, name) for name in _DTYPES}, __getattr__=torch.ops.aten.__getattr__)
 MAX_PROBED_ELEMENTS = 1 << 25  # Probing runs the reference in fp64 once for each weight.
 
 
 def compiled(text, sources=()):
     """The function, resolved as the oracle resolves it: operations of `torch`, and nothing of Python.
     `sources` holds the author's source line for each of its last lines."""
-    text = re.sub(r"\btorch\.(" + "|".join(NUMBERS) + r")\b(?!\s*[.(])", lambda m: str(NUMBERS[m[1]]), text)
     unit = torch.jit.CompilationUnit()
     try:
-        unit.define(text.rstrip("\n") + "\n", {"torch": torch.ops.aten, "Tensor": torch.Tensor}.get)
+        unit.define(text.rstrip("\n") + "\n", {"torch": _TORCH, "Tensor": torch.Tensor}.get)
     except Exception as error:
         lines = [line.strip() for line in str(error).splitlines() if line.strip()] or [""]
         marked = [before for before, line in zip(lines, lines[1:]) if line.endswith("<--- HERE")]
@@ -32,11 +33,6 @@ def compiled(text, sources=()):
         what = f"`{marked[0]}`" if marked else "it"
         raise Unusable("reference", located(f"{what} does not compile as TorchScript: {lines[0]}", source)) from None
     return unit.reference
-
-
-def _sizes(shape, dims):
-    names = {**dims, "__builtins__": {}}
-    return [eval(str(size).replace("/", "//"), names) for size in shape]  # our own expressions
 
 
 def run(function, arguments):
@@ -52,7 +48,7 @@ def run(function, arguments):
 
 def _compare(name, told, want, got, dims):
     where = f"output {name} with {dims}"
-    if list(want.shape) != _sizes(told["shape"], dims) or want.shape != got.shape:
+    if list(want.shape) != arithmetic.values(told["shape"], dims) or want.shape != got.shape:
         raise Unusable("not the same", f"{where}: shape {list(want.shape)}, the reference gives {list(got.shape)}")
     if want.dtype != got.dtype:
         raise Unusable("not the same", f"{where}: dtype {want.dtype}, the reference gives {got.dtype}")
@@ -67,7 +63,7 @@ def check_draws(task):
         if isinstance(spec["init"].get("then"), list):
             function = compiled(draw_function(task, spec["init"]["then"]).replace("def draw", "def reference", 1))
             [drawn] = run(function, {**dims, "x": torch.empty(0), "seed": 1})
-            if list(drawn.shape) != _sizes(spec["shape"], dims):
+            if list(drawn.shape) != arithmetic.values(spec["shape"], dims):
                 raise Unusable("content", f"{name}: its computation gives the shape {list(drawn.shape)} with {dims}")
 
 

@@ -16,6 +16,7 @@ from typing import Any
 
 from warpsmith.importer.paths import located
 from warpsmith.importer.problem import DTYPES, Unusable
+from warpsmith.importer.source_file import read_source
 
 _POSITIVE = re.compile(r"(^|_)(rstd|std|var|variance)\d*$")
 _MATRIX = re.compile(r"(^|_)(weights?|projs?)\d*$")
@@ -67,7 +68,7 @@ def _parsed(text: str, what: str) -> Any:
 
 def _workloads(file: pathlib.Path) -> list[dict[str, Any]]:
     workloads = []
-    for number, line in enumerate(file.read_text(encoding="utf-8-sig").splitlines(), 1):
+    for number, line in enumerate(read_source(file).splitlines(), 1):
         if line.strip():
             record = _parsed(line, f"{file.name}, line {number},")
             # flashinfer-bench wraps each workload in a trace.
@@ -123,7 +124,7 @@ class DefinitionFiles:
     """
 
     def __init__(self, file: pathlib.Path) -> None:
-        self.record = record = _parsed(file.read_text(encoding="utf-8-sig"), "it")
+        self.record = record = _parsed(read_source(file), "it")
         _members(record, "it", axes=dict, inputs=dict, outputs=dict, reference=str)
         for name, spec in (record["inputs"] | record["outputs"]).items():
             _members(spec, f"`{name}`", dtype=str)

@@ -21,18 +21,15 @@ from warpsmith.importer.definitions import Definition
 from warpsmith.importer.problem import Unusable
 from warpsmith.plans import solve
 
-_OPERATORS: dict[type, str] = {ast.Add: "+", ast.Sub: "-", ast.Mult: "*", ast.Not: "!"}
-_OPERATORS |= {ast.USub: "-", ast.UAdd: "+", ast.And: "&&", ast.Or: "||", ast.NotEq: "!="}
-_OPERATORS |= {ast.Lt: "<", ast.LtE: "<=", ast.Gt: ">", ast.GtE: ">=", ast.Eq: "=="}
+_CPP_FORMS = {"integer": "int64_t{{{}}}", "?": "({} ? {} : {})"}
+_CPP_FORMS |= {shift: f"(int64_t({{}}) {shift} {{}})" for shift in ("<<", ">>")}
+_CPP_FORMS |= {name: f"plan::{name}({{}}, {{}})" for name in ("ceil_div", "min", "max")}
 _TORCH_TYPES = {"bfloat16": "kBFloat16", "bool": "kBool", "uint8": "kUInt8"}
-# Plans divide as Python does, toward negative infinity.
 _RUN = """
 #include <torch/extension.h>
 
 namespace plan {{
-inline int64_t floor_div(int64_t a, int64_t b) {{ return a / b - (a % b && (a < 0) != (b < 0)); }}
-inline int64_t mod(int64_t a, int64_t b) {{ return a - b * floor_div(a, b); }}
-inline int64_t ceil_div(int64_t a, int64_t b) {{ return -floor_div(-a, b); }}
+inline int64_t ceil_div(int64_t a, int64_t b) {{ return a / b + (a % b && (a < 0) == (b < 0)); }}
 inline int64_t min(int64_t a, int64_t b) {{ return a < b ? a : b; }}
 inline int64_t max(int64_t a, int64_t b) {{ return a < b ? b : a; }}
 }}  // namespace plan
@@ -51,32 +48,6 @@ _DEVICE_SIZES = {
 }
 
 
-def _cpp(node: ast.expr | str) -> str:
-    """Translates an integer expression of a plan from Python."""
-    match node:
-        case str():
-            return _cpp(ast.parse(node, mode="eval").body)
-        case ast.BinOp(left, ast.Div() | ast.FloorDiv() | ast.Mod() as op, right):
-            name = "mod" if isinstance(op, ast.Mod) else "floor_div"
-            return f"plan::{name}({_cpp(left)}, {_cpp(right)})"
-        case ast.BinOp(left, op, right) | ast.Compare(left, [op], [right]):
-            return f"({_cpp(left)} {_OPERATORS[type(op)]} {_cpp(right)})"
-        case ast.BoolOp(op, values):
-            return "(" + f" {_OPERATORS[type(op)]} ".join(map(_cpp, values)) + ")"
-        case ast.UnaryOp(op, operand):
-            return f"{_OPERATORS[type(op)]}({_cpp(operand)})"
-        case ast.IfExp(test, body, orelse):
-            return f"({_cpp(test)} ? {_cpp(body)} : {_cpp(orelse)})"
-        case ast.Call(ast.Name(name), [first, *others]):
-            text = _cpp(first)
-            for other in others:
-                text = f"plan::{name}({text}, {_cpp(other)})"
-            return text
-        case ast.Constant(value):
-            return f"int64_t{{{int(value)}}}"  # type: ignore[arg-type]
-    return ast.unparse(node)
-
-
 def _dimensions(task: Mapping[str, Any], problem: Definition, size: str) -> dict[str, str]:
     """Returns the code of each dimension. `size` formats an input's name and an axis."""
     sources = axis_sources(problem.files)
@@ -92,8 +63,8 @@ def unmarked(source: str) -> str:
 
 
 def _cuda_sources(task: Mapping[str, Any], problem: Definition, kernel: str) -> dict[str, str]:
-    plan, record = solution.full_plan(kernel), problem.files.record
-    solution.check_names(task, plan)
+    plan, record = solution.full_plan(kernel, _CPP_FORMS), problem.files.record
+    solution.check_names(task, solution.full_plan(kernel))
     places = {name: f"in_{label}" for name, label in task["labels"].items()}
     places |= {name: f"out_{name}" for name in task["outputs"]}
     lines = [
@@ -104,18 +75,18 @@ def _cuda_sources(task: Mapping[str, Any], problem: Definition, kernel: str) -> 
         if name in json.dumps(plan):
             device = "c10::cuda::current_device()"
             lines += [f"int {name};", f"cudaDeviceGetAttribute(&{name}, {attribute}, {device});"]
-    lines += [f"const int64_t {let['name']} = {_cpp(let['text'])};" for let in plan["let"]]
+    lines += [f"const int64_t {let['name']} = {let['text']};" for let in plan["let"]]
     for temp in plan["temps"]:
         dtype = _TORCH_TYPES.get(temp["dtype"], "k" + temp["dtype"].capitalize())
         options = f"{places[next(iter(task['inputs']))]}.options().dtype(torch::{dtype})"
         places[temp["name"]] = place = f"temp_{temp['name']}"
-        sizes = ", ".join(map(_cpp, temp["shape"]))
+        sizes = ", ".join(temp["shape"])
         lines.append(f"auto {place} = torch::empty({{{sizes}}}, {options});")
     lines += [f"{places[name]}.zero_();" for name in plan["zero"]]
     buffers = [*task["inputs"], *task["outputs"], *(temp["name"] for temp in plan["temps"])]
     whole, real, launches = solution.launch_calls(task, plan, buffers, places)
     tensors = (places[name] + ".contiguous()" * (name in task["inputs"]) for name in buffers)
-    numbers = (_cpp(number) for own in whole for number in own)
+    numbers = (number for own in whole for number in own)
     lists = (f"{{{', '.join(items)}}}" for items in (tensors, numbers, real))
     lines.append(f"launch({', '.join(lists)});")
 
@@ -153,10 +124,18 @@ def run({parameters}):
     return {"main.py": kernel + helpers + run}
 
 
+def top_level_names(kernel: str) -> set[str]:
+    """Returns the names that a Python candidate defines or assigns. CUDA source has none."""
+    try:
+        body = ast.parse(kernel).body
+    except (SyntaxError, ValueError):
+        return set()
+    names = {node.name for node in body if isinstance(node, ast.FunctionDef | ast.ClassDef)}
+    return names | {ast.unparse(node.targets[0]) for node in body if isinstance(node, ast.Assign)}
+
+
 def after_problem(problem: str, kernel: str) -> str:
     """Returns one file with both sources, because a ModelNew sees its problem's names."""
-    if re.search(r"^(//|#) file: ", kernel, re.MULTILINE):
-        raise Unusable("form", "a candidate of several files cannot be exported")
     future = "".join(re.findall(r"(?m)^from __future__ .*\n", kernel))
     return future + problem + kernel.replace(future, "", 1)
 
@@ -180,14 +159,15 @@ def write(
 
 
 def _solution(problem: Definition, name: str, kernel: str, for_sol_execbench: bool) -> str:
-    is_module = re.search(r"^class ModelNew\b", kernel, re.MULTILINE)
+    names = top_level_names(kernel)
+    is_module = "ModelNew" in names
     if is_module and for_sol_execbench and "cpp_extension" in kernel:
         text = "SOL-ExecBench forbids `load_inline` and `load`; export a launch plan or Triton"
         raise Unusable("form", text)
     if is_module:
         sources = _module_sources(problem.files, kernel)
         language = "triton" if "triton" in kernel else "python"
-    elif re.search(r"^def (solve|solution)\b", kernel, re.MULTILINE):
+    elif names & {"solve", "solution"}:
         sources, language = _triton_sources(tasks.make(problem), problem, kernel), "triton"
     else:
         sources, language = _cuda_sources(tasks.make(problem), problem, kernel), "cuda"

@@ -15,6 +15,7 @@ from typing import Any
 
 from warpsmith.importer.gpu_mode_tolerance import tolerance_of
 from warpsmith.importer.problem import Unusable
+from warpsmith.importer.source_file import read_source
 from warpsmith.installation import TEXTS
 
 _MAX_WORKLOADS = 32
@@ -47,11 +48,7 @@ def _description(folder: pathlib.Path) -> dict[str, Any]:
 def _sources(folder: pathlib.Path, record: Mapping[str, Any]) -> dict[str, str]:
     paths = {entry["name"]: folder / entry["source"] for entry in record.get("files") or []}
     paths.setdefault("reference.py", folder / "reference.py")
-    return {
-        name: paths[f"{name}.py"].read_text(encoding="utf-8-sig")
-        for name in _FILES
-        if f"{name}.py" in paths
-    }
+    return {name: read_source(paths[f"{name}.py"]) for name in _FILES if f"{name}.py" in paths}
 
 
 def _example_lines(folder: pathlib.Path) -> list[str]:

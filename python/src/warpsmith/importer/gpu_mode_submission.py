@@ -117,16 +117,15 @@ def _constant_sizes(problem: str, task: Mapping[str, Any]) -> list[str]:
 
 
 def _source(problem: str, kernel: str, captures: bool) -> tuple[str, list[str]]:
-    if re.search(r"^(//|#) file: ", kernel, re.MULTILINE):
-        raise Unusable("form", "a submission is one file, and this candidate has several")
-    if re.search(r"^(def custom_kernel\b|custom_kernel *=)", kernel, re.MULTILINE):
+    names = definition_solution.top_level_names(kernel)
+    if "custom_kernel" in names:
         return kernel, []
-    if re.search(r"^class ModelNew\b", kernel, re.MULTILINE):
+    if "ModelNew" in names:
         code, notes = kernel + _MODULE_ENTRY, []
     else:
         task = solution.task_to_export(problem)
-        if function := re.search(r"^def (solve|solution)\b", kernel, re.MULTILINE):
-            code = _function_code(task, kernel, function[1])
+        if names & {"solve", "solution"}:
+            code = _function_code(task, kernel, "solve" if "solve" in names else "solution")
         else:
             code = _plan_code(task, kernel, captures)
         notes = _constant_sizes(problem, task)

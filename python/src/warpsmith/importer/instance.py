@@ -6,10 +6,11 @@ import contextlib
 import inspect
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
-from unittest import mock
 
 import torch
 from torch.utils import _pytree as pytree
+
+from warpsmith import pytorch_releases
 
 _PYTHON_LOOPS = (torch.Tensor.apply_, torch.Tensor.map_, torch.Tensor.map2_)
 
@@ -54,8 +55,12 @@ def _apply(module: Any, convert: Callable[[Any], Any], recurse: bool = True) -> 
 @contextlib.contextmanager
 def without_gpu() -> Iterator[None]:
     """Lets code that names a CUDA device run on the CPU."""
-    with mock.patch.object(torch.cuda, "_lazy_init", lambda: None), OnTheCpu():
+    with pytorch_releases.patch(torch.cuda, "_lazy_init", lambda: None, "2.11", "2.16"), OnTheCpu():
         yield
+
+
+def _converting_fakes() -> Any:
+    return pytorch_releases.patch(torch.nn.Module, "_apply", _apply, "2.11", "2.16")
 
 
 def state_of(module: Any) -> dict[str, Any]:
@@ -77,7 +82,7 @@ class Instance:
     """
 
     def __init__(self, problem: Any, sizes: Mapping[str, int]) -> None:
-        with mock.patch.object(torch.nn.Module, "_apply", _apply), without_gpu():
+        with _converting_fakes(), without_gpu():
             self.module, arguments = problem.instantiate(sizes)
         if not isinstance(self.module, torch.nn.Module):
             function, self.module = self.module, torch.nn.Module()
@@ -103,5 +108,5 @@ class Instance:
         arguments = pytree.tree_unflatten([values[label] for label in self.given], self._structure)
         state = {label.removeprefix("self."): values[label] for label in self.state}
         args, kwargs = ((), arguments) if self._by_keyword else (tuple(arguments.values()), {})
-        with mock.patch.object(torch.nn.Module, "_apply", _apply), without_gpu():
+        with _converting_fakes(), without_gpu():
             return torch.func.functional_call(self.module, state, args, kwargs)

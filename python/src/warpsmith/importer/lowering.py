@@ -142,13 +142,13 @@ class Lowering:
                 else:
                     self._emit_node(node, emitter)
             except Unusable as why:
-                raise Unusable(why.kind, located(str(why), node.meta["source"])) from None
+                raise Unusable(why.kind, located(str(why), node.meta.get("source", ""))) from None
         self._emit_return(inputs)
 
     def _add(self, node: Any, name: str, pieces: Line) -> None:
         self.names[node] = unique_name(name, self._taken)
         self.lines.append([self.names[node], " = ", *pieces])
-        self.sources.append(node.meta["source"])
+        self.sources.append(node.meta.get("source", ""))
 
     def _emit_node(self, node: Any, emitter: Any) -> None:
         if node.op == "get_attr":
@@ -227,7 +227,9 @@ class Lowering:
         if changed:
             names = ", ".join(sorted(self.names[node] for node in changed))
             text = f"it changes {names}, and does not return that"
-            raise Unusable("writes its input", located(text, writers[changed[0]].meta["source"]))
+            raise Unusable(
+                "writes its input", located(text, writers[changed[0]].meta.get("source", ""))
+            )
         if self.lines and returned == [self.lines[-1][0]]:
             self.lines[-1][:2] = ["return "]
         else:

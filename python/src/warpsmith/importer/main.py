@@ -207,11 +207,11 @@ def write_suite(given, scratch):
 
 def write_lowered(given):
     """Lowers the Python references of one suite file, or of the tasks that the command's suite loader sends."""
-    from warpsmith.importer import python_references
+    from warpsmith.importer import python_references, source_file
     if len(given.problems) != 1:
         end(f"`import {given.format}` takes one file")
     try:
-        text = pathlib.Path(given.problems[0]).read_text(encoding="utf-8")
+        text = source_file.read_source(pathlib.Path(given.problems[0]))
         if given.format == "references":
             write(given.out, json.dumps([python_references.lowered(task, given.sandbox) for task in json.loads(text)]))
             return 0

@@ -3,7 +3,6 @@
 The solution stands alone: it needs PyTorch and nvcc, which compiles the kernel at the first call, and nothing of
 Warpsmith. Weights are those of `Model`, made in the same order, so that one seed gives both the same.
 """
-import ast
 import json
 import re
 
@@ -85,6 +84,14 @@ def _kernels():
 
 def ceil_div(a, b):
     return -(-a // b)
+
+
+def trunc_div(a, b):
+    return a // b if (a < 0) == (b < 0) else -(-a // b)
+
+
+def trunc_mod(a, b):
+    return a - b * trunc_div(a, b)
 '''
 PYTHON_CODE = '''
 
@@ -142,27 +149,24 @@ class ModelNew(Model):
 %(body)s
 '''
 REAL = re.compile(r"-?(\d+\.\d*|\.\d+|\d+)([eE][-+]?\d+)?")
+_PYTHON_FORMS = {"integer": "{}", "?": "({1} if {0} else {2})", "/": "trunc_div({}, {})", "%": "trunc_mod({}, {})",
+                 **{name: name + "({}, {})" for name in ("ceil_div", "min", "max")},
+                 **{sign: f"int({{}} {sign} {{}})" for sign in ("==", "!=", "<", "<=", ">", ">=")}}
 
 
-def _python(expression):
-    """A plan's expression; none of its parts is negative where sizes are divided."""
-    return re.sub(r"(?<!/)/(?!/)", "//", expression)
+def full_plan(text: str, forms: dict = _PYTHON_FORMS) -> dict:
+    """Returns a candidate's plan with every default filled in and every field split into expressions.
 
-
-def _texts(field: object) -> list[str]:
-    """Returns the expressions of a plan's field, as `load_kernel` reads them."""
-    try:
-        return [ast.unparse(part) for part in arithmetic.expressions(field)]
-    except SyntaxError:
-        raise Unusable("name", f"`{field}` is not valid in Python; rename the keyword in the plan") from None
-
-
-def full_plan(text: str) -> dict:
-    """Returns a candidate's plan with every default filled in and every field split into expressions."""
+    These are in the language of `forms`. The plan's own names get a prefix, because they may be its keywords."""
     plan = plan_of(text)
+    own = {name: f"plan_{name}" for name in [*plan.get("let", {}), *plan.get("temps", {})]}
+
+    def _texts(field):
+        return [arithmetic.translated(part, forms, own) for part in arithmetic.expressions(field)]
+
     launches = []
     for step in plan["launches"]:
-        launch = {"op": step.get("op", "none"), "kernel": step.get("kernel", ""), "out": step.get("out", ""),
+        launch = {"op": step.get("op", "none"), "kernel": step.get("kernel", ""), "out": "".join(_texts(step.get("out", ""))),
                   "shared": _texts(step.get("shared", 0))[0]}
         launch |= {field: _texts(step.get(field, "")) for field in ("grid", "block", "cluster", "args")}
         launch["settings"] = {field: _texts(value) for field, value in step.items() if field not in launch}
@@ -174,7 +178,7 @@ def full_plan(text: str) -> dict:
 
 
 def shape_tuple(expressions):
-    return "(" + "".join(f"{_python(str(e))}, " for e in expressions).rstrip() + ")"
+    return "(" + "".join(f"{str(e).replace('/', '//')}, " for e in expressions).rstrip() + ")"
 
 
 def _member(label):
@@ -186,7 +190,7 @@ def _member(label):
 
 
 def _three(expressions):
-    return [_python(e) for e in [*expressions, "1", "1", "1"][:3]]
+    return [*expressions, "1", "1", "1"][:3]
 
 
 def _library_step(step, buffers, temps, first):
@@ -202,10 +206,10 @@ def _library_step(step, buffers, temps, first):
             count = 1 if name == "groups" else int(step["op"][-2])
             sizes = step["settings"].get(name, [least])
             places = [f"whole[{first + len(numbers) + i}]" for i in range(count)]
-            numbers += [_python(size) for size in (sizes * count)[:count]]
+            numbers += (sizes * count)[:count]
             operands.append(places[0] if name == "groups" else f"std::vector<int64_t>{{{', '.join(places)}}}")
     if step["op"] == "scaled_dot_product_attention":
-        numbers = [_python(step["settings"].get(name, ["0"])[0]) for name in ("is_causal", "enable_gqa")]
+        numbers = [step["settings"].get(name, ["0"])[0] for name in ("is_causal", "enable_gqa")]
         scale = step["settings"].get("scale")
         operands += ["std::nullopt"] * (4 - len(operands))
         operands += ["0.0", f"whole[{first}] != 0", f"double({scale[0]})" if scale else "std::nullopt",
@@ -229,7 +233,7 @@ def launch_calls(task, plan, buffers, places):
             launches.append(line)
             continue
         arguments = [launch["kernel"], f"&whole[{sum(map(len, whole))}]"]
-        numbers = [*_three(launch["grid"]), *_three(launch["block"]), _python(launch["shared"]),
+        numbers = [*_three(launch["grid"]), *_three(launch["block"]), launch["shared"],
                    *_three(launch["cluster"])]
         for argument in launch["args"]:
             if argument in buffers:
@@ -241,7 +245,7 @@ def launch_calls(task, plan, buffers, places):
                 arguments.append(argument)
             else:
                 arguments.append(f"whole[{sum(map(len, whole)) + len(numbers)}]")
-                numbers.append(_python(argument))
+                numbers.append(argument)
         whole.append(numbers)
         launches.append(f"  start({', '.join(arguments)});\n")
     return whole, real, launches
@@ -270,7 +274,7 @@ def _body(task, plan):
                      "properties.shared_memory_per_block_optin")
     if "warp_size" in text:
         lines.append("warp_size = 32")
-    lines += [f"{let['name']} = {_python(let['text'])}" for let in plan["let"]]
+    lines += [f"{let['name']} = {let['text']}" for let in plan["let"]]
     buffers = list(task["inputs"])
     for name, spec in [*task["outputs"].items(), *((temp["name"], temp) for temp in plan["temps"])]:
         if name in buffers:  # an input that is updated in place
@@ -304,7 +308,7 @@ def check_names(task, plan):
     names = {*task["inputs"], *task["outputs"], *task["scalars"], *task["dims"]}
     for launch in plan["launches"]:
         known = names | {t["name"] for t in plan["temps"]} | {n["name"] for n in plan["let"]}
-        known |= {"if", "else", "ceil_div", "min", "max", "sm_count", "warp_size", "max_shared"}
+        known |= {"if", "else", "int", "trunc_div", "trunc_mod", "ceil_div", "min", "max", "sm_count", "warp_size", "max_shared"}
         texts = [*launch["args"], launch["out"], *launch["grid"], *launch["block"], *sum(launch["settings"].values(), [])]
         used = set(re.findall(r"(?<![\w.])[A-Za-z_]\w*", " ".join(texts)))
         if used - known:

@@ -11,13 +11,13 @@ import traceback
 from collections.abc import Callable, Iterable, Sequence
 from types import FrameType
 from typing import Any
-from unittest import mock
 
 import torch
 from torch.fx.experimental import proxy_tensor
 from torch.nn.attention import SDPBackend, sdpa_kernel
 from torch.utils._pytree import tree_leaves, tree_map_only
 
+from warpsmith import pytorch_releases
 from warpsmith.importer.problem import Unusable
 
 # Tracing imports this module, which warns about a missing Triton that the importer never uses.
@@ -135,7 +135,7 @@ def trace(
     The arguments are fake tensors or symbolic integers. Operations such as `linear` stay whole,
     so that the baseline runs what eager PyTorch runs. A function that uses autograd is traced
     below autograd instead, where the backward operations are visible, and the module's
-    `meta["autograd"]` is then true. Each node has its source line in `meta["source"]`.
+    `meta["autograd"]` is then true. A node may have its source line in `meta["source"]`.
     """
     create_node = torch.fx.Graph.create_node
 
@@ -159,7 +159,7 @@ def trace(
         # The function may set `requires_grad` on these aliases without changing the arguments.
         return [a.detach() if isinstance(a, torch.Tensor) else a for a in arguments]
 
-    with mock.patch.object(torch.fx.Graph, "create_node", create_located_node):
+    with pytorch_releases.patch(torch.fx.Graph, "create_node", create_located_node, "2.11", "2.16"):
         try:
             with torch.no_grad():
                 return proxy_tensor.make_fx(above_autograd, pre_dispatch=True)(leaves())

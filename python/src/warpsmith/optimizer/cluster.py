@@ -71,8 +71,7 @@ def _failure_of(status: Record) -> str:
 def _learner_outage(statuses: Iterable[Record]) -> str:
     """Returns why a run's learner is absent or blocked. Loading a model may take any time."""
     waits = (wait for status in statuses for wait in status.get("waits", []))
-    reasons = (wait["why"] for wait in waits if wait["reason"] == "learner")
-    return next((why for why in reasons if not why.endswith("load the model")), "")
+    return next((wait["why"] for wait in waits if wait["reason"] == "learner"), "")
 
 
 class Cluster:

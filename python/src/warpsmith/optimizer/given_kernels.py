@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from warpsmith.importer.source_file import read_source
 from warpsmith.optimizer.workspace import BAD_INPUT, ProgramFailed, Workspace
 
 # A signature has the name and the dtype of each input and output of a task.
@@ -54,9 +55,7 @@ def read(path: pathlib.Path) -> GivenKernel:
     if path.is_dir():
         return _of_record(path, _exported(path))
     try:
-        text = path.read_text(encoding="utf-8")
+        text = read_source(path)
     except OSError as error:
         raise ValueError(f"the kernel {path} cannot be read: {error.strerror}") from None
-    except UnicodeError:
-        raise ValueError(f"the kernel {path} is no UTF-8 text") from None
     return _of_record(path, text) if path.suffix == ".json" else GivenKernel(path, text)

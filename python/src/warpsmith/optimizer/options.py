@@ -8,6 +8,7 @@ import pathlib
 import re
 from dataclasses import dataclass
 
+from warpsmith.importer.source_file import read_source
 from warpsmith.optimizer.given_kernels import GivenKernel
 
 DEFAULT_EVALUATIONS = 64
@@ -98,18 +99,18 @@ def _check_entry(kind: str, name: str) -> None:
             f"{kind} `{name}` needs a model list: set WARPSMITH_MODELS (docs/models.md)"
         )
     try:
-        text = pathlib.Path(path).read_text(encoding="utf-8", errors="replace")
+        text = read_source(pathlib.Path(path))
     except OSError as error:
         raise ValueError(f"WARPSMITH_MODELS: {path} cannot be read: {error.strerror}") from None
     # The worker validates the list. This only catches a mistyped name before the search.
-    if not re.search(rf"""^[\s\ufeff\["']*{re.escape(name)}["'\s]*[\].=]""", text, re.MULTILINE):
+    if not re.search(rf"""^[\s\["']*{re.escape(name)}["'\s]*[\].=]""", text, re.MULTILINE):
         raise ValueError(f"the model list {path} has no {kind} `{name}`")
 
 
 def _check_trainable(name: str) -> None:
     """The learner validates the entry. This only catches a served model before the search."""
     path = os.environ["WARPSMITH_MODELS"]
-    text = pathlib.Path(path).read_text(encoding="utf-8", errors="replace")
+    text = read_source(pathlib.Path(path))
     table = re.search(rf"""(?ms)^\s*\[["']?{re.escape(name)}["']?\](.*?)(?=^\s*\[|\Z)""", text)
     if table and not re.search(r"\bbase\b", table[1]):
         raise ValueError(f"discovery trains the model, so `{name}` needs a `base` in {path}")

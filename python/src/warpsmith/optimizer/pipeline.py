@@ -10,8 +10,8 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from warpsmith import dropin
-from warpsmith.backend import internals
 from warpsmith.backend.capture import Capture, capture, generalized
+from warpsmith.backend.internals import dynamo
 from warpsmith.backend.modules import name_of, plain_copy
 from warpsmith.backend.store import Store
 from warpsmith.backend.user_state import find_outside_state, preserved
@@ -87,7 +87,7 @@ class _Optimization(RegionSearch):
 
     @contextlib.contextmanager
     def running_examples(self) -> Iterator[WholeCalls]:
-        with internals.isolated(), preserved(self._module), warnings.catch_warnings():
+        with dynamo.isolated(), preserved(self._module), warnings.catch_warnings():
             # A trial has only some of the kernels, so an example may well run none.
             warnings.filterwarnings("ignore", "this call of .* runs no Warpsmith kernel")
             yield self._calls

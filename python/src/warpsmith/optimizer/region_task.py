@@ -9,7 +9,8 @@ from typing import Any
 import torch
 from torch.utils import _pytree as pytree
 
-from warpsmith.backend import internals, operations
+from warpsmith.backend import operations
+from warpsmith.backend.internals import schemas
 from warpsmith.backend.region import Region, Size, Value
 from warpsmith.backend.store import Entry
 from warpsmith.importer import check, seen, suite_text, task
@@ -54,7 +55,7 @@ def _traced(region: Region, dims: Mapping[str, int]) -> tuple[Any, dict[Any, str
 
     for step in steps:
         args, kwargs = pytree.tree_map(node_of, (tuple(step.args), dict(step.kwargs)))
-        if step.operator is not operator.getitem and internals.is_factory(step.operator):
+        if step.operator is not operator.getitem and schemas.is_factory(step.operator):
             kwargs["device"] = meta  # The reference takes the device of its first input.
         node = nodes[step.name] = graph.call_function(step.operator, args, kwargs)
         args, kwargs = torch.fx.map_arg((args, kwargs), lambda operand: operand.meta["val"])

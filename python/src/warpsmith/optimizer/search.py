@@ -7,7 +7,6 @@ import functools
 import itertools
 import json
 import math
-import re
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import replace
@@ -24,7 +23,7 @@ from warpsmith.optimizer.given_kernels import GivenKernel, WrongKernel
 from warpsmith.optimizer.options import MAX_EVALUATIONS, Options
 from warpsmith.optimizer.progress import Progress
 from warpsmith.optimizer.ranges import SizeRange
-from warpsmith.optimizer.region_task import SUITE, RegionTask, suite_of
+from warpsmith.optimizer.region_task import RegionTask, suite_of
 from warpsmith.optimizer.target import Kernel, Target
 from warpsmith.optimizer.workspace import BAD_INPUT, ProgramFailed, Workspace
 
@@ -38,15 +37,10 @@ _KERNELS_PER_RUN = 2
 _MAX_STATIC_SIZES = _SHOWN_FAILURES = 3
 _SEARCH_TURNS = 64
 _SUITE_FILE = "suite.yaml"
-# The user did not write the tasks, so messages omit their names and the places in their suite.
-_TASK_NAME = re.compile(
-    rf"\S*suite\S*:\d+(:\d+)?: |(task )?{SUITE}/[\w-]+[:,] |infrastructure\(bad_task\): "
-    r"|case \{example: 1\}: "
-)
 
 
-def _plain(message: str) -> str:
-    return _TASK_NAME.sub("", next(iter(message.strip().splitlines()), ""))
+def _first_line(message: str) -> str:
+    return message.strip().partition("\n")[0]
 
 
 def device_kind(device: Any) -> str:
@@ -131,7 +125,7 @@ class Search:
         try:
             target.task = self._task(target, sizes)
         except (Unusable, RuntimeError) as why:  # An operation may lack a meta implementation.
-            target.reason = f"it cannot be verified: {_plain(str(why))}"
+            target.reason = f"it cannot be verified: {_first_line(str(why))}"
             return target
         if target.is_skipped:
             return target
@@ -207,7 +201,7 @@ class Search:
             if source := generated[task.name]["source"]:
                 written.append((target, task, source))
             else:
-                why = _plain(generated[task.name]["refusal"].removeprefix("warpsmith: "))
+                why = _first_line(generated[task.name]["refusal"].removeprefix("warpsmith: "))
                 target.reason = f"the generator cannot write it: {why}"
         if not written:
             return
@@ -215,7 +209,7 @@ class Search:
         for (target, task, _), result in zip(written, results, strict=True):
             target.evaluations += 1
             if isinstance(result, str):
-                target.reason = f"its kernel failed verification: {_plain(result)}"
+                target.reason = f"its kernel failed verification: {_first_line(result)}"
             else:
                 self._add(target, task, result, "search")
 
@@ -235,7 +229,7 @@ class Search:
             for (target, task), result in zip(attempts, results, strict=True):
                 target.evaluations += 1
                 if isinstance(result, str):
-                    failures[target] = _plain(result)
+                    failures[target] = _first_line(result)
                 elif self._can_replay(target, task, result):
                     # Like a model's kernel, it may assume the range of integers or use TF32.
                     self._add(target, task, result, "model").given.append(kernel)
@@ -316,7 +310,9 @@ class Search:
             for record in result.records[:_KERNELS_PER_RUN]:
                 self._add(target, task, record, "search")
             if result.problem:
-                self.notes.append(f"The search failed on {target.title}: {_plain(result.problem)}")
+                self.notes.append(
+                    f"The search failed on {target.title}: {_first_line(result.problem)}"
+                )
         for target, _ in chosen:
             for kernel in target.kernels:
                 kernel.entry = replace(kernel.entry, budget=max(kernel.entry.budget, evaluations))
@@ -354,7 +350,9 @@ class Search:
             for record in itertools.islice(usable, _KERNELS_PER_RUN):
                 self._add(target, task, record, "model")
             if result.problem:
-                self.notes.append(f"The model failed on {target.title}: {_plain(result.problem)}")
+                self.notes.append(
+                    f"The model failed on {target.title}: {_first_line(result.problem)}"
+                )
 
     def _model_run(
         self, target: Target, task: RegionTask, evaluations: int, agent_seconds: float | None
@@ -423,7 +421,7 @@ class Search:
             raise ProgramFailed(done.stderr, done.returncode)
         compiled = json.loads(done.stdout)
         if not compiled["program"]:
-            why = _plain(compiled["describe"])
+            why = _first_line(compiled["describe"])
         elif feature := unsupported_feature(compiled["program"]):
             why = f"an optimized module cannot use {feature}"
         else:

@@ -27,7 +27,8 @@ from typing import Any
 import torch
 
 from warpsmith import installation
-from warpsmith.backend import description, internals, search_locks
+from warpsmith.backend import description, search_locks
+from warpsmith.backend.internals import inductor
 from warpsmith.backend.region import digest
 from warpsmith.backend.store import Store, device_name
 from warpsmith.optimizer.options import Options
@@ -52,19 +53,19 @@ class Settings:
     fallback_random: bool
 
     @classmethod
-    def current(cls, inductor: Mapping[str, Any]) -> Settings:
+    def current(cls, inductor_settings: Mapping[str, Any]) -> Settings:
         return cls(
             torch.get_num_threads(),
             torch.backends.cuda.matmul.fp32_precision == "tf32",
             torch.backends.cudnn.conv.fp32_precision == "tf32",
-            inductor.get("fallback_random", internals.inductor_config.fallback_random),
+            inductor_settings.get("fallback_random", inductor.inductor_config.fallback_random),
         )
 
     def apply(self) -> None:
         torch.set_num_threads(self.threads)
         torch.backends.cuda.matmul.allow_tf32 = self.tf32_products
         torch.backends.cudnn.allow_tf32 = self.tf32_convolutions
-        internals.inductor_config.fallback_random = self.fallback_random
+        inductor.inductor_config.fallback_random = self.fallback_random
 
 
 @dataclass(frozen=True)

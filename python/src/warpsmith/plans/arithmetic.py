@@ -1,126 +1,183 @@
-"""Parses and evaluates the expressions in launch plans and shapes, which have C's syntax."""
+"""Parses and evaluates the expressions in launch plans and shapes.
+
+The grammar is that of common/model/tasks/expression_parser.h, and the arithmetic is that of
+common/suite/expression.h. tests/plans/agreement_test.py compares this module with them. It omits
+their limits on length and nesting, and it looks up only the names whose values it needs.
+"""
 
 from __future__ import annotations
 
-import ast
+import functools
 import operator
 import re
 from collections.abc import Callable, Mapping
 from typing import Any
 
+# An expression is a number, a name, or an operation followed by its operands. The operation "?" has
+# three operands, and all others have two.
+Expression = int | float | str | tuple[Any, ...]
+Operations = Mapping[str, Callable[[Any, Any], Any]]
 
-def _quotient(a: int, b: int) -> int:
-    """As C divides: towards zero."""
-    whole = abs(a) // abs(b)
-    return whole if (a < 0) == (b < 0) else -whole
+_LEVELS = ("||", "&&", "== !=", "< <= > >=", "<< >>", "+ -", "* / %")
+_PRECEDENCE = {token: level for level, tokens in enumerate(_LEVELS) for token in tokens.split()}
+_FUNCTIONS = ("ceil_div", "min", "max")
+_REAL = r"-?(?:(?:\d+\.\d*|\.\d+)(?:[eE][-+]?\d+)?|\d+[eE][-+]?\d+)"
+_TOKEN = re.compile(rf"{_REAL}|\w+|\|\||&&|[<>=!]=|<<|>>|[^ \t\r\n]", re.ASCII)
 
 
-OPERATORS: dict[type[ast.AST], Callable[..., Any]] = {
-    ast.Add: operator.add,
-    ast.Sub: operator.sub,
-    ast.Mult: operator.mul,
-    ast.Div: _quotient,
-    ast.Mod: lambda a, b: a - b * _quotient(a, b),
-    ast.USub: operator.neg,
-    ast.LShift: operator.lshift,
-    ast.RShift: operator.rshift,
-    ast.Eq: operator.eq,
-    ast.NotEq: operator.ne,
-    ast.Lt: operator.lt,
-    ast.LtE: operator.le,
-    ast.Gt: operator.gt,
-    ast.GtE: operator.ge,
-}
-FUNCTIONS: dict[str, Callable[..., int]] = {
-    "ceil_div": lambda a, b: -(-a // b),
+def _checked(value: Any) -> Any:
+    if isinstance(value, int) and not -(2**63) <= value < 2**63:
+        raise ValueError(f"{value} does not fit in 64 bits")
+    return value
+
+
+def _quotient(a: Any, b: Any) -> Any:
+    """Rounds towards zero, as C does."""
+    if b == 0:
+        raise ValueError("division by zero")
+    return _checked(a // b if (a < 0) == (b < 0) else -(-a // b))
+
+
+def _shift_count(bits: Any) -> Any:
+    if not 0 <= bits <= 62:
+        raise ValueError(f"a shift by {bits} bits; write 0 to 62")
+    return bits
+
+
+OPERATIONS: Operations = {
+    "+": operator.add,
+    "-": operator.sub,
+    "*": operator.mul,
+    "/": _quotient,
+    "%": lambda a, b: a - b * _quotient(a, b),
+    "<<": lambda a, b: a << _shift_count(b),
+    ">>": lambda a, b: a >> _shift_count(b),
+    "==": lambda a, b: 1 if a == b else 0,
+    "!=": lambda a, b: 1 if a != b else 0,
+    "<": lambda a, b: 1 if a < b else 0,
+    "<=": lambda a, b: 1 if a <= b else 0,
+    ">": lambda a, b: 1 if a > b else 0,
+    ">=": lambda a, b: 1 if a >= b else 0,
+    "ceil_div": lambda a, b: -(-a // b) if b else _quotient(a, b),
     "min": min,
     "max": max,
 }
 
 
-def _value(node: ast.expr, names: Mapping[str, Any]) -> Any:
-    if isinstance(node, ast.Constant):
-        return node.value
-    if isinstance(node, ast.Name) and node.id in names:
-        return names[node.id]
-    if isinstance(node, ast.UnaryOp) and type(node.op) in OPERATORS:
-        return OPERATORS[type(node.op)](_value(node.operand, names))
-    if isinstance(node, ast.BinOp) and type(node.op) in OPERATORS:
-        return OPERATORS[type(node.op)](_value(node.left, names), _value(node.right, names))
-    if isinstance(node, ast.Compare) and type(node.ops[0]) in OPERATORS:
-        return OPERATORS[type(node.ops[0])](
-            _value(node.left, names), _value(node.comparators[0], names)
-        )
-    if isinstance(node, ast.IfExp):
-        return _value(node.body if _value(node.test, names) else node.orelse, names)
-    if isinstance(node, ast.Call) and isinstance(node.func, ast.Name) and node.func.id in FUNCTIONS:
-        return FUNCTIONS[node.func.id](*(_value(argument, names) for argument in node.args))
-    raise ValueError(f"`{ast.unparse(node)}` is undefined; the known names are {', '.join(names)}")
+class _Parser:
+    def __init__(self, text: str) -> None:
+        self._text = text
+        # The next token is the last one, and an empty token marks the end of the text.
+        self._tokens: list[str] = ["", *reversed(_TOKEN.findall(text))]
+
+    def field(self) -> tuple[Expression, ...]:
+        return () if self._take("") else tuple(self._list(self._element, ""))
+
+    def _unexpected(self) -> ValueError:
+        found = f"'{self._tokens[-1]}'" if self._tokens[-1] else "end"
+        return ValueError(f"in `{self._text}`: unexpected {found}")
+
+    def _take(self, token: str) -> bool:
+        if found := self._tokens[-1] == token:
+            self._tokens.pop()
+        return found
+
+    def _expect(self, token: str) -> None:
+        if not self._take(token):
+            raise self._unexpected()
+
+    def _list(self, item: Callable[[], Expression], end: str) -> list[Expression]:
+        items = [item()]
+        while self._take(","):
+            items.append(item())
+        self._expect(end)
+        return items
+
+    def _element(self) -> Expression:
+        """A real number must stand alone, because expressions have only integers."""
+        is_real = re.fullmatch(_REAL, self._tokens[-1], re.ASCII)
+        return float(self._tokens.pop()) if is_real else self._conditional()
+
+    def _conditional(self) -> Expression:
+        condition = self._binary(0)
+        if not self._take("?"):
+            return condition
+        if_true = self._conditional()
+        self._expect(":")
+        return "?", condition, if_true, self._conditional()
+
+    def _binary(self, least_precedence: int) -> Expression:
+        left = self._unary()
+        while _PRECEDENCE.get(self._tokens[-1], -1) >= least_precedence:
+            token = self._tokens.pop()
+            right = self._binary(_PRECEDENCE[token] + 1)
+            if token == "&&":
+                left = "?", left, ("!=", right, 0), 0
+            elif token == "||":
+                left = "?", left, 1, ("!=", right, 0)
+            else:
+                left = token, left, right
+        return left
+
+    def _unary(self) -> Expression:
+        if self._take("-"):
+            return self._unary() if self._take("-") else ("-", 0, self._unary())
+        return ("==", self._unary(), 0) if self._take("!") else self._primary()
+
+    def _primary(self) -> Expression:
+        if self._take("("):
+            inner = self._conditional()
+            self._expect(")")
+            return inner
+        token = self._tokens[-1]
+        if not token.isascii() or not (token.isdigit() or token.isidentifier()):
+            raise self._unexpected()
+        self._tokens.pop()
+        if token.isdigit():
+            return int(_checked(int(token)))
+        if not self._take("("):
+            return token
+        first, *others = self._list(self._conditional, ")")
+        if token not in _FUNCTIONS or not others or (token == "ceil_div" and len(others) > 1):
+            raise ValueError(f"in `{self._text}`: no `{token}` takes {1 + len(others)} arguments")
+        return functools.reduce(lambda left, right: (token, left, right), others, first)
 
 
-def _group_as_python(tokens: list[str]) -> str:
-    """Rewrites C's conditionals, logic and comparisons as Python.
+@functools.lru_cache(maxsize=4096)
+def _parsed(text: str) -> tuple[Expression, ...]:
+    return _Parser(text).field()
 
-    A part in parentheses is one token.
+
+def expressions(field: Any) -> tuple[Expression, ...]:
+    """Parses a field that holds its expressions in a string or in a list, or raises ValueError."""
+    parts = field if isinstance(field, (list, tuple)) else [field]
+    return _parsed(",".join(filter(None, map(str, parts))))
+
+
+def _value(node: Expression, names: Mapping[str, Any], operations: Operations) -> Any:
+    if not isinstance(node, tuple):
+        if isinstance(node, str) and node not in names:
+            raise ValueError(f"`{node}` is undefined; the known names are {', '.join(names)}")
+        return names[node] if isinstance(node, str) else node
+    first = _value(node[1], names, operations)
+    if node[0] == "?":
+        return _value(node[2] if first else node[3], names, operations)
+    return _checked(operations[node[0]](first, _value(node[2], names, operations)))
+
+
+def values(field: Any, names: Mapping[str, Any], operations: Operations = OPERATIONS) -> list[Any]:
+    """Returns the values of a field's expressions, or raises ValueError."""
+    return [_value(node, names, operations) for node in expressions(field)]
+
+
+def translated(node: Expression, forms: Mapping[str, str], names: Mapping[str, str]) -> str:
+    """Returns an expression in another language, with the names in `names` replaced.
+
+    `forms` has format strings for "integer" and for the operations that are not plain infix ones.
     """
-    if "," in tokens:
-        at = tokens.index(",")
-        return f"{_group_as_python(tokens[:at])}, {_group_as_python(tokens[at + 1 :])}"
-    if "?" in tokens:
-        at = tokens.index("?")
-        for end in range(at, len(tokens)):
-            if tokens[: end + 1].count("?") == tokens[: end + 1].count(":"):
-                test, if_true, if_false = map(
-                    _group_as_python, (tokens[:at], tokens[at + 1 : end], tokens[end + 1 :])
-                )
-                return f"({if_true} if {test} else {if_false})"
-    for operators, form in (
-        (("||",), "(1 if {a} else 1 if {b} else 0)"),
-        (("&&",), "((1 if {b} else 0) if {a} else 0)"),
-        (("==", "!="), "(1 if {a} {op} {b} else 0)"),
-        (("<", "<=", ">", ">="), "(1 if {a} {op} {b} else 0)"),
-    ):
-        for at in reversed(range(len(tokens))):
-            if tokens[at] in operators:
-                return form.format(
-                    a=_group_as_python(tokens[:at]),
-                    op=tokens[at],
-                    b=_group_as_python(tokens[at + 1 :]),
-                )
-    rest: list[str] = []
-    for token in reversed(tokens):
-        if token == "!" and rest:
-            end = next((at for at, part in enumerate(rest) if part != "-"), 0) + 1
-            rest[:end] = [f"(0 if {' '.join(rest[:end])} else 1)"]
-        else:
-            rest.insert(0, token)
-    return " ".join(rest)
-
-
-def _as_python(text: str) -> str:
-    """Returns a plan's comma-separated expressions in Python's syntax."""
-    groups: list[list[str]] = [[]]
-    for token in re.findall(
-        r"[\d.]+[eE][-+]\d+|\w*\s*\(|[\w.]+|\|\||&&|[<>=!]=|<<|>>|\*\*|\S", text
-    ):
-        if token.endswith("("):
-            groups.append([token])
-        elif token == ")" and len(groups) > 1:
-            opening, *inside = groups.pop()
-            groups[-1].append(f"{opening}{_group_as_python(inside)})")
-        else:
-            groups[-1].append(token)
-    return _group_as_python([token for group in groups for token in group])
-
-
-def expressions(field: Any) -> list[ast.expr]:
-    """Parses a plan's field, which holds its expressions in one string or in a list."""
-    text = ",".join(map(str, field)) if isinstance(field, list) else str(field)
-    found = ast.parse(f"[{_as_python(text)}]", mode="eval").body
-    assert isinstance(found, ast.List)
-    return found.elts
-
-
-def values(field: Any, names: Mapping[str, Any]) -> list[Any]:
-    """Of a plan's field: expressions in one text or in a list."""
-    return [_value(part, names) for part in expressions(field)]
+    if isinstance(node, tuple):
+        operands = [translated(operand, forms, names) for operand in node[1:]]
+        return forms.get(node[0], f"({{}} {node[0]} {{}})").format(*operands)
+    if isinstance(node, int):
+        return forms["integer"].format(node)
+    return names.get(node, node) if isinstance(node, str) else repr(node)

@@ -8,12 +8,14 @@ from typing import Any
 # Inside an expression, private-use characters stand in for the characters that YAML would
 # interpret.
 _MASKS = {"?": "\ue000", ":": "\ue001", ",": "\ue002", "!": "\ue003"}
+_NULLS = ("", "~", "null", "Null", "NULL")
 
 
 def _masked(body: str) -> str:
     """Returns a plan as valid YAML, by the rules of common/suite/plan_comment.cc."""
     if all(line.lstrip().startswith("*") for line in body.split("\n")[1:] if line.strip()):
         body = re.sub(r"(\n\s*)\*", r"\1 ", body)
+    body = body.replace("\t", " ")  # YAML allows a tab between tokens, but PyYAML does not.
     masked, conditionals, parentheses, line_start = [], 0, 0, True
     for c in body:
         parentheses = 0 if c in "\n\"'" else max(parentheses + (c == "(") - (c == ")"), 0)
@@ -31,12 +33,17 @@ def _masked(body: str) -> str:
     return "".join(masked)
 
 
+def _is_null(node: Any) -> bool:
+    return node.id == "scalar" and not node.style and node.value in _NULLS
+
+
 def _unmasked(node: Any) -> Any:
-    if isinstance(node, dict):
-        return {key: _unmasked(value) for key, value in node.items()}
-    if isinstance(node, list):
-        return [_unmasked(item) for item in node]
-    return str(node).translate({ord(mask): c for c, mask in _MASKS.items()})
+    """Returns a YAML node's value, in which every scalar is a string. A null field is absent."""
+    if node.id == "mapping":
+        return {key.value: _unmasked(value) for key, value in node.value if not _is_null(value)}
+    if node.id == "sequence":
+        return [_unmasked(item) for item in node.value]
+    return node.value.translate({ord(mask): c for c, mask in _MASKS.items()})
 
 
 def plan_of(candidate: str) -> dict[str, Any]:
@@ -46,6 +53,5 @@ def plan_of(candidate: str) -> dict[str, Any]:
     comments_and_literals = r"""//[^\n]*|"(?:\\.|[^"\\\n])*"?|'(?:\\.|[^'\\\n])*'?|/\*(.*?)\*/"""
     for comment in re.findall(comments_and_literals, candidate, re.DOTALL):
         if found := re.match(r"[\s*]*warpsmith(.*)", comment, re.DOTALL):
-            # BaseLoader keeps every scalar a string, because `no` may be a name.
-            return dict(_unmasked(yaml.load(_masked(found[1]), Loader=yaml.BaseLoader)))
+            return dict(_unmasked(yaml.compose(_masked(found[1]), Loader=yaml.BaseLoader)))
     raise ValueError("the source does not begin with a launch plan: /* warpsmith ... */")

@@ -9,7 +9,7 @@ from warpsmith.plans.arithmetic import values
 
 
 def dims_of(
-    task: Mapping[str, Any], shapes: Mapping[str, tuple[int, ...]], **given: Any
+    task: Mapping[str, Any], shapes: Mapping[str, tuple[int, ...]], /, **given: Any
 ) -> dict[str, Any]:
     """Returns the given dims and those that the inputs' shapes determine.
 
@@ -50,7 +50,7 @@ def _overlaps(shape: Sequence[int], strides: Sequence[int]) -> bool:
 
 
 def bind_inputs(
-    task: Mapping[str, Any], inputs: Mapping[str, Any], **given: Any
+    task: Mapping[str, Any], inputs: Mapping[str, Any], /, **given: Any
 ) -> tuple[dict[str, Any], dict[str, Any]]:
     """Returns the inputs in the task's layout, and the dims and strides that a plan may name.
 

@@ -16,7 +16,7 @@ from torch.utils import _pytree as pytree
 
 from warpsmith.recorder import devices
 from warpsmith.recorder.extensions import Extensions, Resolver
-from warpsmith.recorder.files import Files, sections_of
+from warpsmith.recorder.files import Files
 from warpsmith.recorder.runtime import SOLUTION_DIRECTORY, Runtime
 from warpsmith.recorder.tracer import Tracer, untraced
 
@@ -62,11 +62,12 @@ class Candidate:
 
     def __init__(self, tracer: Tracer, message: Mapping[str, Any]) -> None:
         self._tracer, self._request = tracer, message["request"]
+        self._main, self._sections = message["main_file"], message["files"]
+        self.source = "".join(self._sections.values())
         devices.install(tracer, self._request["device"])
 
-    def load(self, solution: str, resolve: Resolver) -> Extensions:
+    def load(self, resolve: Resolver) -> Extensions:
         """Prepares the solution's environment, and returns the collector of its extensions."""
-        self._main, self._sections = sections_of(solution)
         for name, text in self._sections.items():  # `triton.jit` reads its function's source.
             path = SOLUTION_DIRECTORY + name
             linecache.cache[path] = len(text), None, io.StringIO(text, None).readlines(), path

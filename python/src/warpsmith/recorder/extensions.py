@@ -17,7 +17,7 @@ from typing import Any
 
 import torch
 
-from warpsmith.recorder.files import SECTION, Files
+from warpsmith.recorder.files import Files
 
 # Given a module's name and a function's name, this returns the function or raises AttributeError.
 Resolver = Callable[[str, str], Callable[..., Any]]
@@ -75,15 +75,10 @@ class Extensions:
     def __len__(self) -> int:
         return len(self._sources)
 
-    def text(self) -> str:
-        """Returns all sources as file sections, or an empty string if there are none."""
-        sections = [
-            f"// file: {path}\n{SECTION.sub(chr(10), source)}\n"
-            for files in self._sources.values()
-            for path, source in files.items()
-        ]
-        options = " ".join(" ".join(self._options).split())
-        return "".join(sections) + (f"// nvcc-options: {options}\n" if options else "")
+    def collected(self) -> dict[str, Any]:
+        """Returns the `sources` of all extensions by path, and nvcc's `options`."""
+        sources = {path: text for files in self._sources.values() for path, text in files.items()}
+        return {"sources": sources, "options": " ".join(" ".join(self._options).split())}
 
     def install(self) -> None:
         """Replaces `torch.utils.cpp_extension`, and provides CUDA Agent's module."""
@@ -209,7 +204,8 @@ class Extensions:
                 return original(namespace, name)
             except AttributeError:
                 block = rf"TORCH_LIBRARY\w*\s*\(\s*{re.escape(namespace.name)}\b"
-                if name.startswith("_") or not re.search(block, self.text()):
+                sources = "".join(self.collected()["sources"].values())
+                if name.startswith("_") or not re.search(block, sources):
                     raise
             return self._resolve(f"torch.ops.{namespace.name}", name)
 

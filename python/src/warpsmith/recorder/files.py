@@ -5,46 +5,16 @@ The sandbox permits no write, so a file that the solution writes is kept in memo
 
 from __future__ import annotations
 
-import ast
 import builtins
 import io
 import itertools
 import os
 import pathlib
-import re
 import shutil
 import tempfile
 from typing import Any
 
 from warpsmith.recorder.runtime import SOLUTION_DIRECTORY
-
-SECTION = re.compile(r"^(?://|#) file: *(\S+)[ \t\r]*\n", re.MULTILINE)
-_MAIN = "solution.py"
-_ENTRY = re.compile(r"^(class Model|def custom_kernel)\b", re.MULTILINE)
-_FUNCTION = re.compile(r"^def (solve|solution)\b", re.MULTILINE)
-
-
-def sections_of(text: str) -> tuple[str, dict[str, str]]:
-    """Returns the name of the file that defines ModelNew, and all files by name."""
-    lead, *parts = SECTION.split(text)
-    files = dict(zip(parts[::2], parts[1::2], strict=True))
-    if lead.strip():
-        files[_MAIN] = lead
-    defining = [n for n, t in files.items() if n.endswith(".py") and re.search(r"\bModelNew\b", t)]
-    defining = defining or [n for n, t in files.items() if n.endswith(".py") and _ENTRY.search(t)]
-    if not defining and sum(name.endswith(".py") for name in files) > 1:
-        defining = [n for n, t in files.items() if n.endswith(".py") and _FUNCTION.search(t)]
-    if defining and _parses(files[defining[-1]]) or not _parses(text) and defining:
-        return defining[-1], files
-    return _MAIN, {_MAIN: text}  # A line that looks like a marker is a comment in this file.
-
-
-def _parses(text: str) -> bool:
-    try:
-        ast.parse(text)
-    except (SyntaxError, ValueError):
-        return False
-    return True
 
 
 class _WrittenFile(io.BytesIO):

@@ -23,6 +23,7 @@ from typing import Any, NoReturn
 
 import torch
 
+from warpsmith import pytorch_releases
 from warpsmith.recorder import bridge, session
 from warpsmith.recorder.runtime import Discarding, Recording, describe
 from warpsmith.recorder.tracer import Tracer
@@ -167,6 +168,7 @@ class _Server:
 
 def serve(programs: Path, share: Path) -> None:
     """Forks a process for each message on descriptor 3, until the worker closes that socket."""
+    pytorch_releases.require("2.11")  # This covers all of the recorder's patches.
     torch.set_num_threads(1)
     server = _Server(programs, share)
     _postpone_dynamo()

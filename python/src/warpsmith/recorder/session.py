@@ -157,23 +157,23 @@ Started = Callable[[], None]
 
 
 def collect_sources(message: Mapping[str, Any], reply: int, started: Started) -> NoReturn:
-    """Replies with {"sources": text}, or with {"error": text} if the file cannot be executed.
+    """Replies with `Extensions.collected`, or with an error if the file cannot be executed.
 
     A later failure is left to the recording, which meets it again.
     """
 
-    def send(answer: dict[str, str]) -> NoReturn:
-        data = memoryview(json.dumps(answer).encode() + b"\n")
+    def send(answer: Mapping[str, Any]) -> NoReturn:
+        data = memoryview(json.dumps(answer, ensure_ascii=False).encode(errors="replace") + b"\n")
         while data:
             data = data[os.write(reply, data) :]
         os._exit(0)
 
     def stop() -> NoReturn:
-        send({"sources": extensions.text().encode(errors="replace").decode()})
+        send(extensions.collected())
 
     def uncompiled(*args: Any, **kwargs: Any) -> Any:
         # A guess at the result lets `forward` reach an extension that it loads later.
-        if len(extensions) >= len(re.findall(r"\bload(?:_inline)?\s*\(", message["solution"])):
+        if len(extensions) >= len(re.findall(r"\bload(?:_inline)?\s*\(", case.source)):
             stop()
         tensors = [value for value in args if isinstance(value, torch.Tensor)]
         return torch.empty_like(tensors[0]) if tensors else None
@@ -184,13 +184,13 @@ def collect_sources(message: Mapping[str, Any], reply: int, started: Started) ->
         if message.get("triton"):
             triton_launches().skip_launches(uncompiled, message["request"]["device"])
         started()
-        extensions = case.load(message["solution"], lambda *_: functools.partial(uncompiled))
+        extensions = case.load(lambda *_: functools.partial(uncompiled))
         try:
             model_type = case.execute()
         except BaseException as error:
-            if _limit_behind(error, message["solution"]):
+            if _limit_behind(error, case.source):
                 stop()
-            send({"error": describe(error).encode(errors="replace").decode()})
+            send({"error": describe(error)})
         with contextlib.suppress(BaseException):
             case.forward(model_type)
         stop()
@@ -214,10 +214,10 @@ def record(
         started()
         runtime.begin(message["request"], reply)
         try:
-            case.load(message["solution"], Bridge(support, library, tracer).resolve)
+            case.load(Bridge(support, library, tracer).resolve)
             results = case.forward(case.execute())
         except BaseException as error:
-            if limit := _limit_behind(error, message["solution"]):
+            if limit := _limit_behind(error, case.source):
                 runtime.reject(f"{describe(error)}; {limit}")
             runtime.fail(describe(error).replace(f"{library}: ", ""))
         runtime.finish(results)
