@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <optional>
-#include <regex>
 
 #include "common/model/tensors/dtype.h"
 #include "common/suite/index_kinds.h"
@@ -39,13 +38,6 @@ bool MayTie(const Task& task) {
 bool HasIndexOutput(const Task& task) {
   return std::ranges::find(task.outputs, CompareKind::kIndexByValue, &OutputSpec::compare) !=
          task.outputs.end();
-}
-
-// Returns whether the reference ranks or scans elements. Only such tasks pay for orders along every
-// axis, which take one run per axis.
-bool DependsOnOrder(const Task& task) {
-  static const std::regex operations("topk|sort|kthvalue|median|quantile|max|min|logsumexp|cum");
-  return std::regex_search(task.reference, operations);
 }
 
 // Returns whether the pattern can change this input.
@@ -204,8 +196,7 @@ uint32_t RunsOf(const Task& task, std::span<const BufferSpec> buffers, Arrangeme
     case Arrangement::kOutliers: return input.shape.empty() ? 0 : covering(kOutlierPositions);
     case Arrangement::kSorted: return covering(kSortedOrders.count);
     case Arrangement::kStrided: return covering(kStridedOrders.count);
-    case Arrangement::kOtherAxis:
-      return DependsOnOrder(task) ? static_cast<uint32_t>(input.shape.size() - 1) : 0;
+    case Arrangement::kOtherAxis: return static_cast<uint32_t>(input.shape.size() - 1);
     case Arrangement::kClustered:
     case Arrangement::kEqualRows:
     case Arrangement::kOffset:

@@ -479,8 +479,10 @@ Result<std::optional<CaseBounds>> MeasureUnlistedBounds(const Task& task, const 
   return std::move(measuring.bounds);
 }
 
-bool HasPattern(const Task& task, const Dims& dims, Arrangement how) {
-  if (IsWidening(how)) return WidenableInputs(task).any();
+bool HasPattern(const Task& task, const Reference& reference, const Dims& dims, Arrangement how) {
+  if (IsWidening(how)) return WidenableInputs(task, reference).any();
+  // Orders along every axis take one run per axis, so only the tasks that need them pay for them.
+  if (how == Arrangement::kOtherAxis && !reference.operators().ranks_or_scans) return false;
   const auto buffers = TaskBuffers(task, dims);
   return buffers && RunsOf(task, *buffers, how) > 0;
 }
@@ -489,9 +491,10 @@ Result<std::optional<PatternCheck>> MeasurePattern(const Task& task, const Dims&
                                                    Arrangement how, const CaseBounds& drawn,
                                                    const Reference& reference,
                                                    OracleDevice& device) {
-  if (!HasPattern(task, dims, how)) return std::nullopt;
+  if (!HasPattern(task, reference, dims, how)) return std::nullopt;
   if (IsWidening(how))
-    return Widener(task, dims, drawn, reference, device).Widest(how, WidenableInputs(task));
+    return Widener(task, dims, drawn, reference, device)
+        .Widest(how, WidenableInputs(task, reference));
   ASSIGN_OR_RETURN(const std::vector<BufferSpec> buffers, TaskBuffers(task, dims));
   for (const double offset : OffsetsOf(task, buffers, how)) {
     Measuring measuring{task, dims, {how, offset}, reference, device, drawn.slicing};

@@ -102,7 +102,8 @@ struct PatternCheck {
   CaseBounds bounds;
 };
 // Returns whether the pattern changes some input of the case.
-[[nodiscard]] bool HasPattern(const Task& task, const Dims& dims, Arrangement how);
+[[nodiscard]] bool HasPattern(const Task& task, const Reference& reference, const Dims& dims,
+                              Arrangement how);
 // Returns the pattern if the reference is well behaved on it, for a case whose bounds on the task's
 // own distribution are `drawn`. A widening pattern has the largest scale at which no exponential
 // can overflow. An error means that the device could not tell.

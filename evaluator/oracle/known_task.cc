@@ -76,8 +76,9 @@ Result<std::span<const PatternCheck>> KnownTask::Patterns(size_t case_index) {
   ASSIGN_OR_RETURN(const CaseBounds* drawn, Bounds(case_index));
   std::vector<int> pending(kArrangements);
   std::iota(pending.begin(), pending.end(), 0);
-  std::erase_if(pending,
-                [&](int one) { return !HasPattern(task_, dims, static_cast<Arrangement>(one)); });
+  std::erase_if(pending, [&](int one) {
+    return !HasPattern(task_, reference_, dims, static_cast<Arrangement>(one));
+  });
   std::vector<PatternCheck> checks;
   while (!pending.empty()) {
     // Oracles that prepare a task at the same time thus divide its patterns among themselves.

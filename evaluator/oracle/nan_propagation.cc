@@ -13,7 +13,6 @@
 #include "common/model/outcomes/outcome.h"
 #include "common/suite/task_shapes.h"
 #include "evaluator/oracle/torch_values.h"
-#include "evaluator/oracle/widening.h"
 
 namespace warpsmith {
 namespace {
@@ -219,7 +218,8 @@ Ending CheckNanPropagation(Bench& bench, const EvaluationSteps& steps, std::stri
   const Task& task = bench.known.task();
   // A failed assertion ends a GPU's context, whereas the CPU's operators throw an exception.
   if (steps.verify.empty() ||
-      (TraitsOf(bench.device.facts().kind).memory == BufferMemory::kDevice && MayAssertRange(task)))
+      (TraitsOf(bench.device.facts().kind).memory == BufferMemory::kDevice &&
+       bench.known.reference().operators().may_assert_range))
     return std::nullopt;
   const size_t index = steps.patterns.empty() ? steps.verify.front() : steps.patterns.front();
   auto resolved = PlanFor(bench, index);

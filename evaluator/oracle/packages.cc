@@ -28,7 +28,7 @@ Result<PackageOrder> OrderPackage(const Task& task, const Case& timed_case, Devi
   Json order = {{"recipe", kRecipe},
                 {"baseline", baseline},
                 {"device", TraitsOf(kind).memory == BufferMemory::kDevice ? "cuda" : "cpu"},
-                {"reference", NumberDtypes(task.reference)},
+                {"reference", task.reference},
                 {"tf32_matmul", task.precision == Precision::kTf32},
                 {"tf32_cudnn", task.precision != Precision::kFull},
                 {"inputs", Json::array()},

@@ -5,16 +5,15 @@
 #include <c10/core/InferenceMode.h>
 #include <torch/csrc/jit/api/compilation_unit.h>
 #include <torch/csrc/jit/api/function_impl.h>
+#include <torch/csrc/jit/frontend/resolver.h>
 #include <torch/csrc/jit/runtime/graph_executor.h>
 #include <torch/csrc/jit/runtime/profiling_graph_executor_impl.h>
 #include <torch/jit.h>
 
 #include <algorithm>
-#include <array>
 #include <functional>
 #include <map>
 #include <optional>
-#include <regex>
 #include <utility>
 
 #undef CHECK  // libtorch's logging has one of its own
@@ -38,29 +37,85 @@ struct Script {
   torch::jit::Function* function = nullptr;
 };
 
-// An operation that reads or writes files, by its name; or empty.
-std::string FileOperationIn(const torch::jit::Block& block) {
-  for (const torch::jit::Node* node : block.nodes()) {
-    const std::string name = node->kind().toUnqualString();
-    if (name == "save" || name == "from_file") return "torch." + name;
-    for (const torch::jit::Block* inner : node->blocks())
-      if (std::string found = FileOperationIn(*inner); !found.empty()) return found;
+// This is the name `torch` in a script. It adds the dtypes of tasks to libtorch's operators.
+struct TorchNamespace : torch::jit::BuiltinModule {
+  TorchNamespace() : BuiltinModule("aten") {}
+
+  torch::jit::SugaredValuePtr attr(const torch::jit::SourceRange& place,
+                                   torch::jit::GraphFunction& function,
+                                   const std::string& name) override {
+    const auto dtype = c10::getStringToDtypeMap().find(name);
+    if (dtype == c10::getStringToDtypeMap().end() ||
+        !ParseWord<Dtype>(c10::getDtypeNames(dtype->second).first))
+      return BuiltinModule::attr(place, function, name);
+    return std::make_shared<torch::jit::SimpleValue>(
+        function.graph()->insertConstant(static_cast<int64_t>(dtype->second), place));
   }
-  return "";
+};
+
+struct TorchResolver : torch::jit::Resolver {
+  torch::jit::SugaredValuePtr resolveValue(const std::string& name, torch::jit::GraphFunction&,
+                                           const torch::jit::SourceRange&) override {
+    return name == "torch" ? std::make_shared<TorchNamespace>() : nullptr;
+  }
+};
+
+// Returns the calls of ATen operators in all functions of a script, including branches and loops.
+std::vector<const torch::jit::Node*> OperatorCallsIn(const Script& script) {
+  std::vector<const torch::jit::Block*> blocks;
+  for (const torch::jit::Function* function : script.unit->get_functions())
+    blocks.push_back(torch::jit::toGraphFunction(*function).graph()->block());
+  std::vector<const torch::jit::Node*> calls;
+  for (size_t i = 0; i < blocks.size(); ++i)
+    for (const torch::jit::Node* node : blocks[i]->nodes()) {
+      if (node->kind().is_aten()) calls.push_back(node);
+      for (const torch::jit::Block* inner : node->blocks()) blocks.push_back(inner);
+    }
+  return calls;
+}
+
+bool IsCastToIndex(const torch::jit::Node& call) {
+  const std::string_view name = call.kind().toUnqualString();
+  const c10::FunctionSchema* schema =
+      name == "to" || name == "_to_copy" ? call.maybeSchema() : nullptr;
+  const auto position = schema ? schema->argumentIndexWithName("dtype") : std::nullopt;
+  if (!position) return false;
+  const auto dtype = torch::jit::toIValue(call.input(static_cast<size_t>(*position)));
+  return dtype && dtype->isInt() &&
+         (dtype->toScalarType() == at::kLong || dtype->toScalarType() == at::kInt);
+}
+
+void AddOperators(const Script& script, ReferenceOperators& operators) {
+  for (const torch::jit::Node* call : OperatorCallsIn(script)) {
+    const std::string_view name = call->kind().toUnqualString();
+    // A family has many members, such as argmax, softmax and max_pool2d.
+    const auto in_family = [&](std::initializer_list<std::string_view> families) {
+      return std::ranges::any_of(families, [&](std::string_view family) {
+        return name.find(family) != std::string_view::npos;
+      });
+    };
+    operators.ranks_or_scans |= in_family(
+        {"topk", "sort", "kthvalue", "median", "quantile", "max", "min", "logsumexp", "cum"});
+    operators.uses_indices |=
+        in_family({"index", "gather", "scatter", "take", "embedding", "arange"});
+    operators.may_assert_range |= name == "binary_cross_entropy" ||
+                                  in_family({"multinomial", "bernoulli"}) || IsCastToIndex(*call);
+  }
 }
 
 Result<Script> CompileScript(const Task& task, const std::string& text, const std::string& field) {
   const std::string place = "task " + task.id.value() + ", " + field;
   Script script;
   try {
-    script.unit = torch::jit::compile(NumberDtypes(text) + "\n");  // The lexer needs a line end.
+    script.unit = std::make_shared<torch::jit::CompilationUnit>();
+    // The lexer needs a line end.
+    script.unit->define(std::nullopt, text + "\n", std::make_shared<TorchResolver>(), nullptr);
     script.function = script.unit->find_function(c10::QualifiedName("reference"));
-    for (const torch::jit::Function* function : script.unit->get_functions())
-      if (const std::string name =
-              FileOperationIn(*torch::jit::toGraphFunction(*function).graph()->block());
-          !name.empty())
+    for (const torch::jit::Node* call : OperatorCallsIn(script))
+      if (const std::string name = call->kind().toUnqualString();
+          name == "save" || name == "from_file")
         return Fail(ErrorCode::kInvalidInput,
-                    place + ": " + name +
+                    place + ": torch." + name +
                         " is not allowed: a reference reads and writes no files; take what it "
                         "needs as an input");
   } catch (const std::exception& exception) {
@@ -102,16 +157,6 @@ Status CheckOptionalParameters(const Task& task, const Script& script) {
   return {};
 }
 
-// An operation that draws numbers, by its name; or empty.
-std::string RandomOperationIn(const torch::jit::Block& block) {
-  for (const torch::jit::Node* node : block.nodes()) {
-    if (node->isNondeterministic()) return "torch." + std::string(node->kind().toUnqualString());
-    for (const torch::jit::Block* inner : node->blocks())
-      if (std::string name = RandomOperationIn(*inner); !name.empty()) return name;
-  }
-  return "";
-}
-
 // What makes an input's content of the drawn numbers: compiled once a text, since it runs before
 // each run of a candidate.
 Result<Script> CompileThen(const Task& task, const InputSpec& input) {
@@ -126,12 +171,12 @@ Result<Script> CompileThen(const Task& task, const InputSpec& input) {
                                        : "def reference(x: Tensor) -> Tensor:\n    return " +
                                              input.init.then + "\n",
                                  "input `" + input.name + "`, then"));
-  if (const std::string name =
-          RandomOperationIn(*torch::jit::toGraphFunction(*script.function).graph()->block());
-      !name.empty() && !draws)
-    return Fail(ErrorCode::kInvalidInput,
-                "task " + task.id.value() + ", input `" + input.name + "`, then: " + name +
-                    " draws random numbers; the same seed must give the same input data");
+  for (const torch::jit::Node* call : OperatorCallsIn(script))
+    if (call->isNondeterministic() && !draws)
+      return Fail(ErrorCode::kInvalidInput,
+                  "task " + task.id.value() + ", input `" + input.name + "`, then: torch." +
+                      call->kind().toUnqualString() +
+                      " draws random numbers; the same seed must give the same input data");
   return compiled.emplace(input.init.then, script).first->second;
 }
 
@@ -238,30 +283,6 @@ void KeepPrecision(Precision precision) {
   kept = precision;
 }
 
-std::string NumberDtypes(const std::string& text) {
-  static const std::array<std::pair<std::regex, int>, 15> names{{
-      {std::regex(R"(\btorch\.(float64|double)\b(?!\s*[.(]))"), static_cast<int>(at::kDouble)},
-      {std::regex(R"(\btorch\.(float32|float)\b(?!\s*[.(]))"), static_cast<int>(at::kFloat)},
-      {std::regex(R"(\btorch\.(float16|half)\b(?!\s*[.(]))"), static_cast<int>(at::kHalf)},
-      {std::regex(R"(\btorch\.bfloat16\b(?!\s*[.(]))"), static_cast<int>(at::kBFloat16)},
-      {std::regex(R"(\btorch\.(int64|long)\b(?!\s*[.(]))"), static_cast<int>(at::kLong)},
-      {std::regex(R"(\btorch\.(int32|int)\b(?!\s*[.(]))"), static_cast<int>(at::kInt)},
-      {std::regex(R"(\btorch\.(int16|short)\b(?!\s*[.(]))"), static_cast<int>(at::kShort)},
-      {std::regex(R"(\btorch\.int8\b(?!\s*[.(]))"), static_cast<int>(at::kChar)},
-      {std::regex(R"(\btorch\.uint8\b(?!\s*[.(]))"), static_cast<int>(at::kByte)},
-      {std::regex(R"(\btorch\.bool\b(?!\s*[.(]))"), static_cast<int>(at::kBool)},
-      {std::regex(R"(\btorch\.float8_e4m3fn\b)"), static_cast<int>(at::kFloat8_e4m3fn)},
-      {std::regex(R"(\btorch\.float8_e5m2\b)"), static_cast<int>(at::kFloat8_e5m2)},
-      {std::regex(R"(\btorch\.uint16\b)"), static_cast<int>(at::kUInt16)},
-      {std::regex(R"(\btorch\.uint32\b)"), static_cast<int>(at::kUInt32)},
-      {std::regex(R"(\btorch\.uint64\b)"), static_cast<int>(at::kUInt64)},
-  }};
-  std::string numbered = text;
-  for (const auto& [name, number] : names)
-    numbered = std::regex_replace(numbered, name, std::to_string(number));
-  return numbered;
-}
-
 namespace {
 
 // While it lives, equal inputs give equal bits, on a GPU too.
@@ -358,6 +379,7 @@ struct Reference::Impl {
   int device_index = 0;
   Script script;
   Script script64;
+  ReferenceOperators operators;
   std::map<size_t, Script> intermediates;  // The key is the output's number.
 
   Result<c10::IValue> NumberFor(const c10::Argument& parameter, const Dims& dims) const {
@@ -515,8 +537,11 @@ Result<Reference> Reference::Compile(const Task& task, DeviceKind kind, int devi
   if (!task.reference64.empty()) {
     ASSIGN_OR_RETURN(impl->script64, CompileScript(task, task.reference64, "reference64"));
   }
-  for (const Script* script : {&impl->script, &impl->script64})
+  impl->operators.may_assert_range = task.python_reference;
+  for (const Script* script : {&impl->script, &impl->script64}) {
     RETURN_IF_ERROR(CheckOptionalParameters(task, *script));
+    AddOperators(*script, impl->operators);
+  }
   ASSIGN_OR_RETURN(impl->script64, UnroundedScript(task, impl->script64));
   for (size_t i = 0; i < task.outputs.size(); ++i) {
     const OutputSpec& output = task.outputs[i];
@@ -529,6 +554,8 @@ Result<Reference> Reference::Compile(const Task& task, DeviceKind kind, int devi
   reference.impl_ = std::move(impl);
   return reference;
 }
+
+const ReferenceOperators& Reference::operators() const { return impl_->operators; }
 
 Result<BoundReference> Reference::Bind(const Dims& dims, std::span<const TensorView> inputs) const {
   c10::InferenceMode inference;

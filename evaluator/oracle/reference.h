@@ -19,9 +19,6 @@ namespace warpsmith {
 // before anything else here.
 void ConfigureTorch(int threads);
 
-// dtype names as libtorch's compiler needs them: `torch.float32` -> `6`.
-std::string NumberDtypes(const std::string& text);
-
 // A scalar as the task's kernels get it: rounded to its own type.
 double Rounded(double value, Dtype dtype);
 
@@ -57,6 +54,16 @@ struct Slicing {
   int64_t count = 1;
 };
 
+// These facts decide which checks a task gets. They come from the operators in the TorchScript
+// graphs of `reference` and `reference64`, so variable names and comments have no effect.
+struct ReferenceOperators {
+  bool ranks_or_scans = false;
+  bool uses_indices = false;
+  // An operator may assert that a floating-point value lies in a range. A cast to an integer
+  // counts, because its result may become an index. So does a Python reference, which has no graph.
+  bool may_assert_range = false;
+};
+
 // Input `input` of the task was drawn anew: what its `then` makes of the numbers takes their place.
 // kInvalidInput: `then` fails, or gives another shape.
 Status MakeOfDrawn(const Task& task, size_t input, const Values& inputs, const Dims& dims,
@@ -67,6 +74,8 @@ class Reference {
   // kInvalidInput names the task and says what the compiler said, or which parameter is nothing of
   // the task's.
   static Result<Reference> Compile(const Task& task, DeviceKind kind, int device_index);
+
+  [[nodiscard]] const ReferenceOperators& operators() const;
 
   // Inputs are views in the order of the task's. The views stay valid as long as the bound call.
   Result<BoundReference> Bind(const Dims& dims, std::span<const TensorView> inputs) const;

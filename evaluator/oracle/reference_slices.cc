@@ -1,7 +1,6 @@
 #include "evaluator/oracle/reference_slices.h"
 
 #include <algorithm>
-#include <regex>
 #include <string>
 #include <utility>
 #include <vector>
@@ -9,7 +8,6 @@
 #include "common/model/tensors/dtype.h"
 #include "evaluator/oracle/comparator.h"
 #include "evaluator/oracle/torch_values.h"
-#include "evaluator/oracle/widening.h"
 
 namespace warpsmith {
 namespace {
@@ -80,13 +78,12 @@ class CallSlice {
 };
 
 // An index that leaves a slice fails an assertion, which would end a GPU's context.
-bool MaySlice(const Task& task) {
-  static const std::regex kIndexes("index|gather|scatter|take|embedding|arange");
+bool MaySlice(const Task& task, const ReferenceOperators& operators) {
   const auto is_plain = [](const InputSpec& input) {
     return input.strides.empty() && (IsFloating(input.dtype) || input.dtype == Dtype::kBool);
   };
-  return !MayAssertRange(task) && std::ranges::all_of(task.inputs, is_plain) &&
-         !std::regex_search(task.reference + task.reference64, kIndexes);
+  return !operators.may_assert_range && !operators.uses_indices &&
+         std::ranges::all_of(task.inputs, is_plain);
 }
 
 class SlicingTest {
@@ -223,7 +220,7 @@ int64_t SlicesWanted(std::span<const BufferSpec> buffers, uint64_t native_bytes,
 
 Slicing ChooseSlicing(const Task& task, const Reference& reference, const ReferenceCall& whole,
                       const Values& native, int64_t wanted, const DeviceFacts& device) {
-  if (wanted <= 1 || task.outputs.empty() || !MaySlice(task)) return {};
+  if (wanted <= 1 || task.outputs.empty() || !MaySlice(task, reference.operators())) return {};
   const c10::InferenceMode inference;
   for (const Slicing& slicing : PossibleSlicings(task, whole.buffers, wanted)) {
     try {

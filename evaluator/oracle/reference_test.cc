@@ -120,11 +120,59 @@ TEST(Reference, FailsAtRunTimeInItsOwnWords) {
 
 // ---- references that work
 
-TEST(Reference, DtypeNamesBecomeNumbers) {
-  EXPECT_EQ(NumberDtypes("x.to(torch.float32)"), "x.to(6)");
-  EXPECT_EQ(NumberDtypes("torch.zeros([2], dtype=torch.bfloat16)"), "torch.zeros([2], dtype=15)");
-  EXPECT_EQ(NumberDtypes("torch.int8, torch.int64"), "1, 4");
-  EXPECT_EQ(NumberDtypes("torch.float_power(x)"), "torch.float_power(x)");
+Task TaskWithBody(const std::string& body) {
+  Task task = SoftmaxTask();
+  task.inputs[0].init = {.kind = InitKind::kUniform};
+  task.problem = KernelBenchProblem{.binding = R"({"arguments": {"x": "x"}})"};
+  task.reference =
+      "def narrow(x: Tensor, dtype: int = torch.half) -> Tensor:\n    return x.to(dtype)\n"
+      "def reference(x: Tensor) -> Tensor:\n    " +
+      body + "\n";
+  task.host_cases = {{CaseRole::kTrain, {{"rows", 64}, {"cols", 256}}}};
+  return task;
+}
+
+// Returns the checks that depend on the reference's operators, or the error of its compilation.
+std::string OptionalChecks(const std::string& body) {
+  const Task task = TaskWithBody(body);
+  ConfigureTorch(1);
+  const auto reference = Reference::Compile(task, DeviceKind::kHost, 0);
+  if (!reference) return reference.error().message;
+  const Dims& dims = task.host_cases[0].dims;
+  FakeOracleDevice device;
+  device.facts_.memory_bytes = 1 << 20;
+  const auto bounds = MeasureBounds(task, 0, *reference, device);
+  if (!bounds) return bounds.error().message;
+  std::string checks = bounds->slicing.count > 1 ? "sliced" : "whole";
+  if (HasPattern(task, *reference, dims, Arrangement::kWide)) checks += ", widened";
+  if (HasPattern(task, *reference, dims, Arrangement::kOtherAxis)) checks += ", other axes";
+  return checks;
+}
+
+TEST(Reference, NamesAndCommentsChangeNoCheck) {
+  for (const std::string name : {"y", "take", "intake", "min", "minus", "index", "accumulator"})
+    EXPECT_EQ(OptionalChecks(name + " = x * 2\n    return " + name + " + 1"), "sliced, widened")
+        << name;
+  EXPECT_EQ(OptionalChecks("return x * 2  # Not x.long(), bernoulli(x), gather or topk."),
+            "sliced, widened");
+}
+
+TEST(Reference, OperatorsDecideTheChecksHoweverTheyAreWritten) {
+  const std::vector<std::pair<std::string, std::string>> checks = {
+      {"return torch.cumsum(x, -1)", "sliced, widened, other axes"},
+      {"if x.dim() == 2:\n        x = x.softmax(-1)\n    return x", "sliced, widened, other axes"},
+      {"return x[x >= 0].reshape(x.shape)", "whole, widened"},
+      {"return x + (x * 4).long()", "whole"},
+      {"return x + torch.to((x * 4), torch.int)", "whole"},
+      {"kind = torch.int64\n    return x + (x * 4).to(dtype=kind)", "whole"},
+      {"return torch.binary_cross_entropy(x, x, None, 0)", "whole"},
+      {"return torch.binary_cross_entropy_with_logits(x, x, None, None, 0)", "sliced, widened"},
+      {"return torch.float_power(x.to(torch.double), 2).to(x.dtype)", "sliced, widened"}};
+  for (const auto& [body, expected] : checks) EXPECT_EQ(OptionalChecks(body), expected) << body;
+}
+
+TEST(Reference, CompilerErrorsQuoteDtypesAsTheyWereWritten) {
+  EXPECT_THAT(OptionalChecks("return x.to(torch.bfloat16) + y"), HasSubstr("torch.bfloat16"));
 }
 
 TEST(Reference, KnowsInputsScalarsAndDimsByName) {

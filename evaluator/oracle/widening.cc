@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
-#include <regex>
 #include <string_view>
 
 #include "common/model/tensors/dtype.h"
@@ -38,17 +37,9 @@ double ExponentOf(std::string_view name, std::span<const c10::IValue> arguments)
 
 }  // namespace
 
-bool MayAssertRange(const Task& task) {
-  // A value that is cast to an integer may become an index.
-  static const std::regex kAssertsRange(
-      R"(binary_cross_entropy\(|multinomial\(|bernoulli\(|\.(long|int)\(\)|)"
-      R"(\.to\([^()]*torch\.(int(32|64)|long))");
-  return task.python_reference || std::regex_search(task.reference, kAssertsRange);
-}
-
-InputSet WidenableInputs(const Task& task) {
+InputSet WidenableInputs(const Task& task, const Reference& reference) {
   InputSet inputs;
-  if (!task.problem || MayAssertRange(task)) return inputs;
+  if (!task.problem || reference.operators().may_assert_range) return inputs;
   const Json binding = ParseJson(task.problem->binding);
   const auto arguments = binding.find("arguments");
   for (size_t i = 0; arguments != binding.end() && i < task.inputs.size(); ++i) {

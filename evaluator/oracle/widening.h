@@ -8,17 +8,15 @@
 #include <functional>
 
 #include "common/model/tasks/task.h"
+#include "evaluator/oracle/reference.h"
 
 namespace warpsmith {
 
 using InputSet = std::bitset<64>;
 
-// Returns whether the reference may assert that a floating-point value lies in a range.
-[[nodiscard]] bool MayAssertRange(const Task& task);
-
 // Returns the uniformly drawn arguments of `forward`. Weights keep their range, as a variance must.
 // The set is empty if the reference may assert a range, which would be fatal on a GPU.
-[[nodiscard]] InputSet WidenableInputs(const Task& task);
+[[nodiscard]] InputSet WidenableInputs(const Task& task, const Reference& reference);
 
 // A plain float32 kernel for any exponential is safe up to this magnitude, even if it doubles it.
 constexpr double kSafeExponent = 20;
