@@ -81,8 +81,8 @@ void RunDriver::OnOpened(Run& run, Result<OpenedRun> opened) {
                          {"parent", ToString(checkpoint.parent)},
                          {"consumed_below", checkpoint.watermark.below}});
   Report(run, checkpoint);
-  for (CheckpointDurable& report : opened->unacknowledged)
-    run.reports[report.version] = {std::move(report)};
+  for (const CheckpointDurable& report : opened->unacknowledged)
+    run.reports[report.version] = {report};
   run.why_untrained = opened->why_untrained;
   run.best_round = opened->best_round;
   run.facts = opened->facts;
@@ -245,7 +245,8 @@ void RunDriver::Report(Run& run, const Checkpoint& checkpoint) {
                                    {"consumed", report.consumed.size()},
                                    {"mean_reward", report.report.mean_reward},
                                    {"seconds", report.report.seconds}});
-    run.reports[report.version] = {std::move(report)};
+    const PolicyVersion version = report.version;
+    run.reports[version] = {std::move(report)};
   }
 }
 
