@@ -163,7 +163,7 @@ std::string RefuseText(std::string_view text) {
   }
   size_t nul = text.find('\0');
   if (nul != std::string_view::npos) {
-    return "a NUL byte at offset " + std::to_string(nul) + ": candidates are plain text";
+    return "a NUL byte at offset " + std::to_string(nul) + ": candidates are plain text in UTF-8";
   }
   return "";
 }
