@@ -22,12 +22,12 @@ ARROWS: dict[str, Arrows] = {
     "warpsmith": {
         # On the PyTorch side, only the optimizer imports the client. The rest runs in a Python that
         # has only PyTorch.
-        "importer": ["_collector", "installation", "plans"],
+        "importer": ["_collector", "installation", "plans", "pytorch_releases"],
         "graphs": ["_collector", "importer", "plans"],
-        "recorder": ["_collector", "importer", "plans.solve"],
-        "direct": ["_collector", "importer", "plans.solve", "recorder"],
+        "recorder": ["_collector", "importer", "plans.solve", "pytorch_releases"],
+        "direct": ["_collector", "importer", "plans.solve", "recorder", "pytorch_releases"],
         "execution": ["importer.check", "installation", "plans"],
-        "backend": ["execution", "graphs", "importer", "installation"],
+        "backend": ["execution", "graphs", "importer", "installation", "pytorch_releases"],
         "dropin": ["backend", "execution"],
         "compile_backend": ["backend", "optimizer"],
         "optimizer": [
@@ -37,7 +37,7 @@ ARROWS: dict[str, Arrows] = {
         "kernels": ["execution"],
         # The client uses the PyTorch side only to lower a suite's Python references.
         "prompts": ["installation"],
-        "judging": ["errors", "importer.python_references", "models"],
+        "judging": ["errors", "importer.python_references", "importer.source_file", "models"],
         "sent_suites": ["errors", "importer.python_references", "judging"],
         "_token": ["errors"],
         "client": ["_token", "errors", "judging", "models", "prompts", "sent_suites"],
