@@ -32,9 +32,7 @@ size_t LengthOfIgnoredComment(std::string_view text, bool is_python) {
 }  // namespace
 
 std::string SignificantText(std::string_view source) {
-  // Digests are stored, and IsPython would change those of sources that only import from torch.
-  const bool is_python =
-      UsesTriton(source) || source.find("import torch") != std::string_view::npos;
+  const bool is_python = IsPython(source);
   std::string text;
   std::string indentation = "\n";  // It is empty once its line has had a significant character.
   while (!source.empty()) {

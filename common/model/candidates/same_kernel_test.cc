@@ -18,6 +18,8 @@ TEST(SameKernel, SeesThePlanDirectivesAndPythonsDivision) {
   EXPECT_FALSE(IsSameKernel("f();", "#pragma unroll\nf();"));
   EXPECT_FALSE(IsSameKernel("import torch\n#define N 1", "import torch\n#define N 2"));
   EXPECT_FALSE(IsSameKernel("import torch\na = n // 2", "import torch\na = n // 4"));
+  EXPECT_FALSE(
+      IsSameKernel("from torch import nn\na = n // 2", "from torch import nn\na = n // 4"));
 }
 
 }  // namespace
