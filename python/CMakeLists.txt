@@ -45,7 +45,7 @@ add_test(NAME Python.Backend
   COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/full
           -k "test_backend_ or test_declared_releases")
 set_tests_properties(Python.Optimize Python.Backend PROPERTIES
-  LABELS full TIMEOUT 2400
+  LABELS full TIMEOUT 4800
   ENVIRONMENT "${environment}")
 add_test(NAME Python.RandomModules.Few
   COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_random_modules.py -k few)

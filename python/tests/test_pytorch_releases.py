@@ -15,7 +15,7 @@ from warpsmith.importer.instance import without_gpu
 def untested_release(monkeypatch):
     import warpsmith.optimizer.pipeline  # noqa: F401  # PyTorch reads its version during imports.
 
-    monkeypatch.setattr(torch, "__version__", type(torch.__version__)("2.13.0+cu130"))
+    monkeypatch.setattr(torch, "__version__", type(torch.__version__)("2.9.0+cu130"))
 
 
 def test_patches_name_exactly_the_declared_releases():
@@ -26,19 +26,19 @@ def test_patches_name_exactly_the_declared_releases():
                 if isinstance(node, ast.Call) and ast.unparse(node).startswith("pytorch_releases."):
                     constants = [one.value for one in node.args if isinstance(one, ast.Constant)]
                     named |= {value for value in constants if value[0].isdigit()}
-    assert named == set(RELEASES)
+    assert {RELEASES[0], RELEASES[-1]} <= named <= set(RELEASES)
 
 
 def test_the_back_end_refuses_an_untested_release(untested_release, tmp_path):
     function = torch.compile(
         lambda x: x.relu() * 2, backend="warpsmith", options={"store": tmp_path}
     )
-    with pytest.raises(RuntimeError, match="untested on PyTorch 2.13; install PyTorch 2.11 or"):
+    with pytest.raises(RuntimeError, match="untested on PyTorch 2.9; install PyTorch 2.11 to"):
         function(torch.randn(4))
 
 
 def test_optimize_refuses_an_untested_release(untested_release, tmp_path):
-    with pytest.raises(ValueError, match="untested on PyTorch 2.13; install PyTorch 2.11 or"):
+    with pytest.raises(ValueError, match="untested on PyTorch 2.9; install PyTorch 2.11 to"):
         warpsmith.optimize(torch.nn.ReLU(), (torch.randn(4),), device="host", store=tmp_path)
 
 

@@ -28,7 +28,7 @@ SELECTION = [
 
 
 @pytest.mark.parametrize(
-    "release", [one for one in RELEASES if not pytorch_releases.is_one_of(one)]
+    "release", [one for one in RELEASES if not pytorch_releases.is_within(one, one)]
 )
 def test_the_client_works_on(release):
     folder = installation.cache() / f"pytorch-{release}"

@@ -97,7 +97,7 @@ def _keeping_mutation_order() -> Any:
         accesses = node.read_writes.with_read(OrderedSet(ordering))
         node.set_read_writes(accesses.rename(node.mutation_renames))
 
-    return pytorch_releases.patch(SchedulerNode, "recompute_size_and_body", keeping, "2.11")
+    return pytorch_releases.patch(SchedulerNode, "recompute_size_and_body", keeping, "2.11", "2.15")
 
 
 def _own_cache_key(users_tag: str, tag: str = "") -> Any:

@@ -106,7 +106,7 @@ class Server:
         self._threads = torch.get_num_threads()
         torch.set_num_threads(1)
         try:
-            pytorch_releases.require("2.11")
+            pytorch_releases.require("2.11", "2.11")
             compiler.prepare_inductor()
             from torch._inductor.cpp_builder import CppBuilder
 
@@ -167,7 +167,7 @@ class Server:
             traceback.print_exc()
             return _NO_TORCH
         # This covers the patches of Inductor in compile.py, isolation.py and precompiled.py.
-        pytorch_releases.require("2.11")
+        pytorch_releases.require("2.11", "2.11")
         if lock:
             lock.hold_except_for_compiler(torch)
         if request.get("code"):

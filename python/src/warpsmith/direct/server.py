@@ -117,7 +117,9 @@ class _Server:
 
 def serve(runner: socket.socket, support: ctypes.CDLL, kind: str, index: int) -> None:
     """Returns when the runner closes its socket."""
-    pytorch_releases.require("2.11")  # This covers the patches in `build_tools` and `host_device`.
+    pytorch_releases.require(
+        "2.11", "2.11"
+    )  # This covers the patches in `build_tools` and `host_device`.
     torch.set_grad_enabled(False)
     # Freed memory stays mapped, so that a call does not pay for page faults.
     for setting, value in ((_MALLOC_MMAP_MAX, 0), (_MALLOC_TRIM_THRESHOLD, 1 << 30)):

@@ -162,13 +162,16 @@ class _Server:
         report = ctypes.create_string_buffer(1024)
         limits = ctypes.c_uint64(_MEMORY_BYTES), ctypes.c_uint64(_CPU_SECONDS)
         enter = self._sandbox.warpsmith_enter_recorder_sandbox
-        if enter(readable, *limits, ctypes.c_bool(False), report, ctypes.c_size_t(len(report))) != 0:
+        if (
+            enter(readable, *limits, ctypes.c_bool(False), report, ctypes.c_size_t(len(report)))
+            != 0
+        ):
             raise OSError(f"the sandbox cannot be entered: {report.value.decode()}")
 
 
 def serve(programs: Path, share: Path) -> None:
     """Forks a process for each message on descriptor 3, until the worker closes that socket."""
-    pytorch_releases.require("2.11")  # This covers all of the recorder's patches.
+    pytorch_releases.require("2.11", "2.11")  # This covers all of the recorder's patches.
     torch.set_num_threads(1)
     server = _Server(programs, share)
     _postpone_dynamo()

@@ -55,7 +55,7 @@ def writes_cpp_wrapper() -> bool:
 
 def call_without_dispatcher(operator: Any, implementation: Callable[..., Any]) -> None:
     """Makes Inductor's Python code call an operator's implementation, which is much cheaper."""
-    if not pytorch_releases.is_one_of("2.11", "2.16"):
+    if not pytorch_releases.is_within("2.11", "2.16"):
         return
     from torch._inductor.codegen import custom_extern_kernel_codegen as registry
 
