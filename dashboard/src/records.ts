@@ -107,6 +107,7 @@ export interface ClusterStatus {
 
 export interface CompileError {
   log: string;
+  cause: "other" | "compiler" | "compiler_memory" | "compiles_only_for_gpu" | "ptxas" | "plan_kernel" | "launch_shape" | "host_memory" | "build_tools" | "no_such_config" | "longer_than_wait" | "device_assertion" | "tf32";
 }
 
 export interface CordonStatus {
@@ -338,7 +339,7 @@ export interface FailedAttempt {
   attempt: number;
   worker: string;
   device: string;
-  kind: "worker_lost" | "device_lost" | "device_sick" | "driver" | "disk" | "clocks_unverified" | "too_noisy" | "unsupported_architecture" | "out_of_memory" | "internal" | "bad_task";
+  kind: "worker_lost" | "device_lost" | "device_sick" | "driver" | "disk" | "clocks_unverified" | "too_noisy" | "unsupported_architecture" | "out_of_memory" | "internal" | "bad_task" | "unsupported" | "missing_part" | "refused_sizes";
   why: string;
   ended_at_ms: number;
   candidate: number;
@@ -405,9 +406,11 @@ export interface Improvement {
 }
 
 export interface Infrastructure {
-  kind: "worker_lost" | "device_lost" | "device_sick" | "driver" | "disk" | "clocks_unverified" | "too_noisy" | "unsupported_architecture" | "out_of_memory" | "internal" | "bad_task";
+  kind: "worker_lost" | "device_lost" | "device_sick" | "driver" | "disk" | "clocks_unverified" | "too_noisy" | "unsupported_architecture" | "out_of_memory" | "internal" | "bad_task" | "unsupported" | "missing_part" | "refused_sizes";
   detail: string;
   provoked: boolean;
+  cause: "other" | "compiler" | "compiler_memory" | "compiles_only_for_gpu" | "ptxas" | "plan_kernel" | "launch_shape" | "host_memory" | "build_tools" | "no_such_config" | "longer_than_wait" | "device_assertion" | "tf32";
+  part: string;
 }
 
 export interface Init {
@@ -515,6 +518,7 @@ export interface LaneStatus {
 
 export interface LaunchError {
   code: string;
+  cause: "other" | "compiler" | "compiler_memory" | "compiles_only_for_gpu" | "ptxas" | "plan_kernel" | "launch_shape" | "host_memory" | "build_tools" | "no_such_config" | "longer_than_wait" | "device_assertion" | "tf32";
 }
 
 export interface LaunchWork {
@@ -674,6 +678,7 @@ export interface Region {
 export interface Rejected {
   why: string;
   kind: "unspecified" | "mistake" | "cheat" | "needs_gpu" | "needs_direct" | "unsupported" | "baseline";
+  cause: "other" | "compiler" | "compiler_memory" | "compiles_only_for_gpu" | "ptxas" | "plan_kernel" | "launch_shape" | "host_memory" | "build_tools" | "no_such_config" | "longer_than_wait" | "device_assertion" | "tf32";
 }
 
 export interface RepliesRequest {
@@ -688,6 +693,7 @@ export interface ResizedCases {
 
 export interface ResourceError {
   limit: string;
+  cause: "other" | "compiler" | "compiler_memory" | "compiles_only_for_gpu" | "ptxas" | "plan_kernel" | "launch_shape" | "host_memory" | "build_tools" | "no_such_config" | "longer_than_wait" | "device_assertion" | "tf32";
 }
 
 export interface RunAccepted {
@@ -1132,10 +1138,11 @@ export interface VersionSpan {
 export interface Violation {
   kind: "input_modified" | "out_of_bounds" | "uneven" | "time_forged" | "implausible" | "disturbs";
   detail: string;
+  cause: "other" | "compiler" | "compiler_memory" | "compiles_only_for_gpu" | "ptxas" | "plan_kernel" | "launch_shape" | "host_memory" | "build_tools" | "no_such_config" | "longer_than_wait" | "device_assertion" | "tf32";
 }
 
 export interface Wait {
-  reason: "store" | "paused" | "quota" | "cap" | "worker" | "learner" | "redis" | "device" | "refused" | "silent" | "staleness" | "weights" | "back_off" | "busy" | "last_batch" | "finals" | "weights_held" | "previous_stage";
+  reason: "store" | "paused" | "quota" | "cap" | "worker" | "learner" | "redis" | "device" | "refused" | "silent" | "staleness" | "weights" | "back_off" | "busy" | "last_batch" | "finals" | "weights_held" | "previous_stage" | "model_loading";
   why: string;
   remedy: string;
 }
@@ -1166,6 +1173,7 @@ export interface WorkerStatus {
 
 export interface WrongOutput {
   report: WrongOutputReport;
+  cause: "other" | "compiler" | "compiler_memory" | "compiles_only_for_gpu" | "ptxas" | "plan_kernel" | "launch_shape" | "host_memory" | "build_tools" | "no_such_config" | "longer_than_wait" | "device_assertion" | "tf32";
 }
 
 export interface WrongOutputReport {
