@@ -14,7 +14,7 @@ from warpsmith.episodes import Episode, Reply
 from warpsmith.prompts import Message
 
 _PLACEHOLDER = "warpsmith-reply-placeholder"
-# The gateway removes this zero-width space from a kernel, as common/model/candidates/reply.h describes.
+# The gateway removes this zero-width space from a kernel (common/model/candidates/reply.h).
 _TOKEN_BREAK = "\u200b"
 
 
