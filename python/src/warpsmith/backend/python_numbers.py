@@ -68,7 +68,8 @@ def _tensorify_safely(module: Any, shape_env: Any, fake_mode: Any) -> None:
         node.replace_all_uses_with(number.pytype(number.hint))
     tensorify.tensorify_python_scalars(module, shape_env, fake_mode)
     for symbol in sorted(symbols, key=str):
-        shape_env.evaluate_expr(symbol)
+        # Without a hint, PyTorch 2.12 to 2.15 would guard the value rounded to an integer.
+        shape_env.evaluate_expr(symbol, shape_env.backed_var_to_val[symbol])
 
 
 def _fix_integer_exponents(module: Any) -> None:
