@@ -2,7 +2,7 @@ set(WARPSMITH_OPTIMIZATION -Og)
 
 warpsmith_library(checkpoints SRCS checkpoints.cc model_export.cc restored_checkpoints.cc start_checkpoint.cc DEPS learner_core model objects runtime wire nlohmann_json::nlohmann_json)
 warpsmith_library(learner_shell
-  SRCS checkpoint_mirror.cc cluster_binding.cc coordinator_link.cc export_store.cc found_runs.cc learner.cc metrics.cc process.cc publisher.cc queue_reader.cc redis_address.cc run_intake.cc
+  SRCS checkpoint_mirror.cc cluster_binding.cc registration.cc export_store.cc found_runs.cc learner.cc metrics.cc process.cc publisher.cc queue_reader.cc redis_address.cc run_intake.cc
        run_driver.cc run_reporter.cc run_trainer.cc transfer_service.cc upload_store.cc weights_address.cc weights_table.cc work_thread.cc
   DEPS checkpoints learner_core metrics runtime net objects packs queue wire)
 warpsmith_test(learner_shell_test SERVICE

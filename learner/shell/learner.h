@@ -19,9 +19,9 @@
 #include "common/base/clock.h"
 #include "common/net/transport.h"
 #include "common/queue/trajectory_queue.h"
-#include "learner/shell/coordinator_link.h"
 #include "learner/shell/found_runs.h"
 #include "learner/shell/queue_reader.h"
+#include "learner/shell/registration.h"
 #include "learner/shell/run_driver.h"
 #include "learner/shell/weights_table.h"
 #include "schema/coordinator.h"
@@ -76,7 +76,7 @@ class Learner {
   Executor executor_;
   QueueReader queue_;
   FoundRuns found_;
-  CoordinatorLink link_;
+  LearnerRegistration link_;
   RunDriver driver_;
 
   LearnerRuns runs_;

@@ -7,7 +7,7 @@
 #include <memory>
 
 #include "common/runtime/bounded_queue.h"
-#include "learner/shell/coordinator_link.h"
+#include "learner/shell/registration.h"
 #include "learner/shell/weights_table.h"
 
 namespace warpsmith {
@@ -16,7 +16,7 @@ class RunDriver {
  public:
   // The references must outlive the object, and `transport` also the executor's work.
   RunDriver(const LearnerOptions& options, Transport& transport, const Clock& clock,
-            WeightsTable& weights, CoordinatorLink& link, const Executor& executor)
+            WeightsTable& weights, LearnerRegistration& link, const Executor& executor)
       : options_(options),
         transport_(transport),
         clock_(clock),
@@ -74,7 +74,7 @@ class RunDriver {
   Transport& transport_;
   const Clock& clock_;
   WeightsTable& weights_;
-  CoordinatorLink& link_;
+  LearnerRegistration& link_;
   const Executor& executor_;
   uint32_t failures_ = 0;  // of reward functions
   bool busy_ = false;

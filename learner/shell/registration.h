@@ -10,10 +10,10 @@
 
 namespace warpsmith {
 
-class CoordinatorLink {
+class LearnerRegistration {
  public:
   // The references must outlive the object.
-  CoordinatorLink(const LearnerOptions& options, Transport& transport, const Clock& clock)
+  LearnerRegistration(const LearnerOptions& options, Transport& transport, const Clock& clock)
       : options_(options), transport_(transport), clock_(clock) {}
 
   [[nodiscard]] bool registered() const { return registered_; }

@@ -1,4 +1,4 @@
-#include "learner/shell/coordinator_link.h"
+#include "learner/shell/registration.h"
 
 #include "common/runtime/log.h"
 #include "common/wire/codec.h"
@@ -6,7 +6,7 @@
 
 namespace warpsmith {
 
-Status CoordinatorLink::OnWelcome(const WelcomeLearner& message) {
+Status LearnerRegistration::OnWelcome(const WelcomeLearner& message) {
   if (!message.cluster.empty() && message.cluster == options_.cluster &&
       message.restored_below != options_.restored_below)
     return Fail(ErrorCode::kInvalidInput,
@@ -21,12 +21,13 @@ Status CoordinatorLink::OnWelcome(const WelcomeLearner& message) {
   return {};
 }
 
-void CoordinatorLink::RegisterAgain() {
+void LearnerRegistration::RegisterAgain() {
   registered_ = false;
   next_register_ = clock_.Now();
 }
 
-void CoordinatorLink::SendDue(const std::vector<LearnerRunState>& found, const LearnerRuns& runs) {
+void LearnerRegistration::SendDue(const std::vector<LearnerRunState>& found,
+                                  const LearnerRuns& runs) {
   constexpr Duration kRegisterAgain = std::chrono::seconds(1);
   const TimePoint now = clock_.Now();
   if (!registered_) {
@@ -41,11 +42,12 @@ void CoordinatorLink::SendDue(const std::vector<LearnerRunState>& found, const L
   }
 }
 
-bool CoordinatorLink::Say(const LearnerMessage& message) {
+bool LearnerRegistration::Say(const LearnerMessage& message) {
   return transport_.Send({"", Encode(ToCoordinator(message))}).has_value();
 }
 
-void CoordinatorLink::Register(const std::vector<LearnerRunState>& found, const LearnerRuns& runs) {
+void LearnerRegistration::Register(const std::vector<LearnerRunState>& found,
+                                   const LearnerRuns& runs) {
   std::error_code ignored;
   RegisterLearner registration{
       .name = options_.name,
