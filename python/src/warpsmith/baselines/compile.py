@@ -78,7 +78,7 @@ def record(torch, order):
     unit = torch.jit.CompilationUnit()
     operators = ModuleType("torch")  # As in the oracle, it has the dtypes and ATen's operators, but no Python.
     vars(operators).update({name: value for name, value in vars(torch).items() if isinstance(value, torch.dtype)},
-                           __getattr__=torch.ops.aten.__getattr__)
+                           __getattr__=lambda name: getattr(torch.ops.aten, name))
     known_names = {"torch": operators, "Tensor": torch.Tensor}
     unit.define(order["reference"] + "\n", known_names.get)
     function = unit.reference
