@@ -329,3 +329,9 @@ def test_an_argument_that_changes_by_itself_is_refused(gain):
 def test_seeding_other_generators_leaves_a_constant_argument_in_the_reference():
     made = converted(with_gain("torch.tensor(np.arange(4))", "random.seed(0); np.random.seed(0)"))
     assert list(made["inputs"]) == ["x"]
+
+
+def test_checking_a_reference_keeps_the_operators_that_inductor_knows():
+    operator = torch.ops.aten.relu.default
+    warpsmith.task_from(lambda x: x.relu() * 2, (torch.randn(8, 64),))
+    assert torch.ops.aten.relu.default is operator

@@ -15,7 +15,8 @@ from warpsmith.plans import arithmetic
 _DTYPES = """uint8 int8 int16 int32 int64 float16 float32 float64 bool bfloat16 short int long half float double
              float8_e5m2 float8_e4m3fn uint16 uint32 uint64""".split()
 _TORCH = types.ModuleType("torch")
-vars(_TORCH).update({name: getattr(torch, name) for name in _DTYPES}, __getattr__=torch.ops.aten.__getattr__)
+vars(_TORCH).update({name: getattr(torch, name) for name in _DTYPES},
+                    __getattr__=lambda name: getattr(torch.ops.aten, name))
 MAX_PROBED_ELEMENTS = 1 << 25  # Probing runs the reference in fp64 once for each weight.
 
 
