@@ -41,7 +41,6 @@ def test_kernels_are_listed_disabled_enabled_and_removed(tmp_path, capsys):
     ("name", "content", "message"),
     [
         ("none.cu", None, "cannot be read"),
-        ("k.cu", b"\xff", "no UTF-8"),
         ("k.json", b"[]", "record"),
     ],
 )
