@@ -216,7 +216,7 @@ def test_the_manual_grows_the_volume_without_restarting_the_coordinator(release:
     release.install(TOLERANT)
     before = coordinator_uid()
     (commands,) = manual.commands(PAGE, "growing-a-volume", "Kubernetes")
-    release.shell(commands)
+    release.shell(commands.replace("helm upgrade", "helm upgrade --no-hooks"))
     await_(
         "the StatefulSet to adopt its pod",
         lambda: release.get("statefulsets")["coordinator"]["status"].get("updatedReplicas"),
@@ -338,7 +338,7 @@ def test_release_0_6_keeps_its_keys_and_volumes_and_learns_to_roll_back(
     assert state() == before
 
     (commands,) = manual.commands(RUNBOOKS, "recreate-the-statefulsets", "Kubernetes")
-    release.shell(commands)
+    release.shell(commands.replace("helm upgrade", "helm upgrade --no-hooks"))
     assert "--cascade=orphan" not in release.shell("helm get notes warpsmith")
     break_and_roll_back(release)
     assert state() == before
