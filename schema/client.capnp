@@ -631,6 +631,7 @@ struct EvaluationPoint {
   group @7 :UInt64 $Record.type("GroupId");  # that its episode belongs to
   episode @8 :UInt32;
   speedupCompile @9 :Float64;  # over the baseline `compile`; 0 if not timed, or stored by release 0.4
+  compileTimeout @10 :Bool;  # The outcome is a `timeout` of the compiler.
 }
 
 struct History {

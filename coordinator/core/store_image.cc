@@ -421,12 +421,12 @@ ClientReply StoreImage::HistoryOf(const QueryStore& query) const {
   for (size_t i = ask.first; i < end; ++i) {
     const RunEvaluation& found = all[i];
     const Judged& judged = *found.turn.judged;
-    history.evaluations.push_back({found.plan.task, OutcomeName(judged.evaluation.outcome),
-                                   SpeedupOf(judged.evaluation.outcome), judged.reward,
-                                   OldestVersion(*found.turn.generation).step, found.number,
-                                   judged.reward_version, found.plan.id.group,
-                                   found.plan.id.episode,
-                                   SpeedupOverCompile(judged.evaluation.outcome)});
+    history.evaluations.push_back(
+        {found.plan.task, OutcomeName(judged.evaluation.outcome),
+         SpeedupOf(judged.evaluation.outcome), judged.reward,
+         OldestVersion(*found.turn.generation).step, found.number, judged.reward_version,
+         found.plan.id.group, found.plan.id.episode, SpeedupOverCompile(judged.evaluation.outcome),
+         IsCompileTimeout(judged.evaluation.outcome)});
   }
   if (ask.first > 0) return history;
   for (const auto& [version, checkpoint] : run.checkpoints)

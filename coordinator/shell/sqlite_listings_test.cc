@@ -195,8 +195,8 @@ TEST_F(StoreListingsTest, ScoresARunByTheBestTurnOfEachEpisode) {
   EXPECT_TRUE(Ask<ScoreRow>(GetRunScores{RunId(1)}).pass_at_k.empty());
   const std::vector<std::pair<std::string, std::vector<Outcome>>> episodes = {
       {"a", {CompileError{}, Correct{{}, 4}}},
-      {"b", {Correct{{}, 1}}},
-      {"a", {WrongOutput{}}},
+      {"b", {Timeout{Stage::kVerify}, Correct{{}, 1}}},
+      {"a", {Timeout{Stage::kCompile}}},
       {"b", {Infrastructure{}}}};
   uint64_t number = 0;
   for (const auto& [name, outcomes] : episodes) {
@@ -212,6 +212,7 @@ TEST_F(StoreListingsTest, ScoresARunByTheBestTurnOfEachEpisode) {
   EXPECT_EQ(row.scored, 2);
   EXPECT_EQ(row.samples, 3);
   EXPECT_EQ(row.fewest_samples, 1);
+  EXPECT_DOUBLE_EQ(row.compiled.value_or(ScoreFigure{}).value, 0.75);
   EXPECT_DOUBLE_EQ(row.pass_at_k.at(0).value, 0.75);
   EXPECT_DOUBLE_EQ(row.pass_at_k.at(1).value, 1);
   EXPECT_DOUBLE_EQ(row.fast_p.at(0).value, 0.25);

@@ -218,6 +218,14 @@ Result<ClientReply> Best(Database& db, const GetBest& ask, const QueryStore& que
   return table;
 }
 
+// Returns nothing if the step is deleted, damaged or no evaluation.
+Result<std::optional<Judged>> ReadJudgedIfKept(Database& db, JobId episode, int64_t index) {
+  Result<Step> step = ReadStep(db, episode.value(), index);
+  if (!step) RETURN_IF_ERROR(UnlessBrokenOrPruned(tl::unexpected(step.error())));
+  auto* judged = step ? std::get_if<Judged>(&*step) : nullptr;
+  return judged == nullptr ? std::nullopt : std::optional(std::move(*judged));
+}
+
 Result<ClientReply> HistoryOf(Database& db, const GetHistory& ask, const QueryStore& query) {
   const RunStatus& status = query.status;
   History history;
@@ -226,16 +234,18 @@ Result<ClientReply> HistoryOf(Database& db, const GetHistory& ask, const QuerySt
   history.first = ask.first;
   RETURN_IF_ERROR(db.Each(
       "SELECT e.task, outcome, speedup, reward, step, turn, reward_version, grp, episode, "
-      "speedup_compile "
+      "speedup_compile, job, coalesce(place, -1) "
       "FROM evaluations AS e INDEXED BY evaluations_in_order LEFT JOIN jobs USING (job) "
       "WHERE e.run = ? AND ord >= (SELECT ord FROM evaluations INDEXED BY evaluations_in_order "
       "WHERE run = ? ORDER BY ord LIMIT 1 OFFSET ?) "
       "ORDER BY ord LIMIT ?",
       [&](const Row& row) -> Status {
-        history.evaluations.push_back({TaskId(row.Text(0)), row.Text(1), row.Real(2), row.Real(3),
-                                       row.Id(4), static_cast<int32_t>(row.Int(5)),
-                                       static_cast<uint32_t>(row.Int(6)), GroupId(row.Id(7)),
-                                       static_cast<uint32_t>(row.Int(8)), row.Real(9)});
+        ASSIGN_OR_RETURN(const bool compile_timeout,
+                         ReadCompileTimeout(db, JobId(row.Id(10)), row.Int(11), row.Text(1)));
+        history.evaluations.push_back(
+            {TaskId(row.Text(0)), row.Text(1), row.Real(2), row.Real(3), row.Id(4),
+             static_cast<int32_t>(row.Int(5)), static_cast<uint32_t>(row.Int(6)),
+             GroupId(row.Id(7)), static_cast<uint32_t>(row.Int(8)), row.Real(9), compile_timeout});
         return {};
       },
       status.run.value(), status.run.value(), std::min(ask.first, kNoLimitOfRows),
@@ -438,13 +448,15 @@ Result<bool> ReadCheated(Database& database, JobId episode, uint32_t index, uint
   const bool follows_calls = index > (2 * turn) + 1;
   if (!follows_calls && outcome != OutcomeName(Rejected{}) && outcome != OutcomeName(Violation{}))
     return false;
-  const Result<Step> step = ReadStep(database, episode.value(), index);
-  if (!step) {
-    RETURN_IF_ERROR(UnlessBrokenOrPruned(tl::unexpected(step.error())));
-    return false;
-  }
-  const auto* judged = std::get_if<Judged>(&*step);
-  return judged != nullptr && HasCheated(*judged);
+  ASSIGN_OR_RETURN(const auto judged, ReadJudgedIfKept(database, episode, index));
+  return judged && HasCheated(*judged);
+}
+
+Result<bool> ReadCompileTimeout(Database& database, JobId episode, int64_t index,
+                                std::string_view outcome) {
+  if (outcome != OutcomeName(Timeout{})) return false;
+  ASSIGN_OR_RETURN(const auto judged, ReadJudgedIfKept(database, episode, index));
+  return judged && IsCompileTimeout(judged->evaluation.outcome);
 }
 
 Result<ArchivedKernel> ReadKernel(Database& database, JobId episode, uint32_t index) {

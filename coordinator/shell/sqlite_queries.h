@@ -16,6 +16,10 @@ Result<ClientReply> AnswerQuery(Database& database, const QueryStore& query);
 // it, and `outcome` is its word. They save most reads. A deleted or damaged step is no cheat.
 [[nodiscard]] Result<bool> ReadCheated(Database& database, JobId episode, uint32_t index,
                                        uint32_t turn, std::string_view outcome);
+// Returns whether the step with this index, whose outcome has the word `outcome`, timed out in the
+// compiler.
+[[nodiscard]] Result<bool> ReadCompileTimeout(Database& database, JobId episode, int64_t index,
+                                              std::string_view outcome);
 // As many as travel well together, and one where there is one.
 Result<StepsPage> StepsOf(Database& database, const AskSteps& ask);
 Result<std::vector<StreamEntry>> ReadStream(Database& database, const StreamPart& part);

@@ -10,6 +10,7 @@
 #include "coordinator/core/record.h"
 #include "coordinator/core/tenant_views.h"
 #include "coordinator/shell/sqlite_blobs.h"
+#include "coordinator/shell/sqlite_queries.h"
 
 namespace warpsmith {
 namespace {
@@ -83,14 +84,18 @@ Result<ScoreRow> ReadRunScores(Database& db, RunId run) {
   };
   // Each episode is one job, so its job number identifies it without a join.
   RETURN_IF_ERROR(db.Each(
-      "SELECT task, outcome, speedup, job FROM evaluations WHERE run = ? ORDER BY task",
+      "SELECT task, outcome, speedup, job, coalesce(place, -1) FROM evaluations WHERE run = ? "
+      "ORDER BY task",
       [&](const Row& row) -> Status {
         TaskId task(row.Text(0));
         if (!points.empty() && points.back().task != task) finish_task();
+        ASSIGN_OR_RETURN(const bool compile_timeout,
+                         ReadCompileTimeout(db, JobId(row.Id(3)), row.Int(4), row.Text(1)));
         points.push_back({.task = std::move(task),
                           .outcome = row.Text(1),
                           .speedup = row.Real(2),
-                          .group = GroupId(row.Id(3))});
+                          .group = GroupId(row.Id(3)),
+                          .compile_timeout = compile_timeout});
         return {};
       },
       run.value()));

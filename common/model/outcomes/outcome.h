@@ -33,6 +33,10 @@ std::string OutcomeLabel(const Outcome& outcome);
 std::string Describe(const Outcome& outcome);
 
 inline bool IsCorrect(const Outcome& o) { return std::holds_alternative<Correct>(o); }
+inline bool IsCompileTimeout(const Outcome& o) {
+  const auto* timeout = std::get_if<Timeout>(&o);
+  return timeout != nullptr && timeout->stage == Stage::kCompile;
+}
 inline bool IsInfrastructure(const Outcome& o) { return std::holds_alternative<Infrastructure>(o); }
 // Whether the outcome may become a reward: it is known here, and the candidate's doing.
 inline bool IsRewarded(const Outcome& o) {

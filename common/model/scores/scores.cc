@@ -97,9 +97,11 @@ void ScoredSample::AddTurn(std::string_view outcome, double turn_speedup) {
 
 std::vector<ProblemSamples> SamplesOfRun(std::span<const EvaluationPoint> points) {
   std::map<TaskId, std::map<std::pair<GroupId, uint32_t>, ScoredSample>> tasks;
-  for (const EvaluationPoint& point : points)
-    if (point.outcome != "infrastructure")
-      tasks[point.task][{point.group, point.episode}].AddTurn(point.outcome, point.speedup);
+  for (const EvaluationPoint& point : points) {
+    if (point.outcome == "infrastructure") continue;
+    ScoredSample& sample = tasks[point.task][{point.group, point.episode}];
+    if (!point.compile_timeout) sample.AddTurn(point.outcome, point.speedup);
+  }
   std::vector<ProblemSamples> problems;
   for (const auto& [task, episodes] : tasks) {
     ProblemSamples& samples = problems.emplace_back();

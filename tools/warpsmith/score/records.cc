@@ -25,8 +25,7 @@ AnswerVerdict AnswerVerdict::Of(const Outcome& judged, std::string device_name) 
                         .device = std::move(device_name)};
   verdict.unsupported = MeetsALimit(judged);
   verdict.remedy = RemedyFor(judged);
-  const auto* timeout = std::get_if<Timeout>(&judged);
-  verdict.compile_timeout = timeout != nullptr && timeout->stage == Stage::kCompile;
+  verdict.compile_timeout = IsCompileTimeout(judged);
   if (IsRewarded(judged) && !verdict.unsupported) verdict.outcome = OutcomeName(judged);
   if (const auto* failure = std::get_if<Infrastructure>(&judged))
     verdict.bad_task = failure->kind == InfrastructureKind::kBadTask;
