@@ -96,6 +96,15 @@ TEST_F(RetentionTest, OfListsThatHaveEndedTheNewestAreKept) {
   EXPECT_EQ(job.job, waits);
 }
 
+TEST_F(RetentionTest, DeletesNoEvaluationJobByDefault) {
+  ASSERT_EQ(settings.keep_lists, 0U);
+  Registers(kAnna, 2);
+  constexpr size_t kJobs = Submissions::kListsAtOnce + 1;
+  for (size_t i = 0; i < kJobs; ++i) EndedList(std::to_string(i));
+  Restart();
+  EXPECT_EQ(image.BeginEpoch().evaluation_keys.size(), kJobs);
+}
+
 // A build server may use one for each of its builds.
 TEST_F(RetentionTest, TenantsWithoutWorkAreForgotten) {
   settings.keep_lists = 10;

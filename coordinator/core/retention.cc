@@ -44,9 +44,11 @@ void Retention::DeleteOldRuns(TimePoint now) {
 }
 
 void Retention::DeleteOldLists() {
-  if (!outbox_.store_ok()) return;
+  if (state_.settings.keep_lists == 0 || !outbox_.store_ok()) return;
   std::vector<JobId> old = state_.submissions.ForgetOldLists(state_.settings.keep_lists);
-  if (!old.empty()) outbox_.Put(ListsDeleted{std::move(old)});
+  if (old.empty()) return;
+  outbox_.Say("jobs_deleted", {{"count", std::to_string(old.size())}});
+  outbox_.Put(ListsDeleted{std::move(old)});
 }
 
 }  // namespace warpsmith

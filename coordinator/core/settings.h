@@ -44,8 +44,8 @@ struct CoordinatorSettings {
   Duration weights_grace = std::chrono::seconds(10);
   // The best candidates of a run are confirmed for so many tasks at a time.
   uint32_t confirmed_at_once = 512;
-  // Of lists of candidates that have ended, so many are kept, the newest ones.
-  size_t keep_lists = 100'000;
+  // The store keeps this many of the newest finished evaluation jobs. With 0, it keeps all.
+  size_t keep_lists = 0;
   Duration keep_runs{};  // so long after their end; 0: until somebody deletes them
   size_t max_submitted_bytes = size_t{1} << 30;  // of submissions that have not ended
   // Of results that are not on disk yet: beyond it workers keep theirs.

@@ -106,7 +106,7 @@ Result<ConfigAction> LoadCoordinatorConfig(int argc, const char* const* argv,
              .least = 0});
 
   table.Add("keep_lists", &keep_lists,
-            {.purpose = "number of finished evaluation jobs to retain", .least = 1});
+            {.purpose = "number of finished evaluation jobs to retain; 0: all", .least = 0});
   table.Add("keep_runs_days", &keep_runs_days,
             {.purpose = "retention of finished runs; 0: until `warpsmith delete`",
              .least = 0,
