@@ -83,7 +83,10 @@ Result<Client> Client::Connect(const std::string& flag) {
   }
   const char* key_file = std::getenv("WARPSMITH_KEYS");
   ASSIGN_OR_RETURN(auto transport, DialCoordinator(address, key_file ? key_file : ""));
-  return Client(std::move(transport), std::move(address));
+  ASSIGN_OR_RETURN(const auto keyring, OpenKeyring(key_file ? key_file : "", Role::kClient));
+  Client client(std::move(transport), std::move(address));
+  client.has_bound_key_ = keyring && !keyring->who().tenant.empty();
+  return client;
 }
 
 Result<ClientReply> Client::Call(const ClientRequest& request, Duration timeout) {

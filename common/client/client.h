@@ -41,6 +41,8 @@ class Client {
 
   const std::string& address() const { return address_; }
   bool through_gateway() const { return gateway_ != nullptr; }
+  // Returns whether this client's cluster key is bound to a tenant.
+  bool has_bound_key() const { return has_bound_key_; }
 
  private:
   std::unique_ptr<GatewayConnection> gateway_;  // If it is set, there is no transport.
@@ -48,6 +50,7 @@ class Client {
   std::string address_;
   Duration nobody_;
   uint64_t next_id_ = 1;
+  bool has_bound_key_ = false;
   bool connected_ = false;  // something was sent once
 };
 

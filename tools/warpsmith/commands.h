@@ -149,6 +149,7 @@ struct KeysOptions {
   std::string name;
   std::string role = "worker";  // of one that is added
   std::string tenant;           // The new key is bound to this tenant, if any.
+  bool all_tenants = false;     // Without this, a client's key is bound to the default tenant.
   bool old = false;             // remove what was rotated out, and keep the newest
 };
 Result<int> RunKeys(const KeysOptions& options);

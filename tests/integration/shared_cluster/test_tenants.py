@@ -140,6 +140,8 @@ def test_a_bound_key_sees_only_its_tenants_runs(tmp_path):
     call("", "keys", "create", "keys")
     for name, tenant in (("alice", "red"), ("eve", "blue")):
         call("", "keys", "add", "keys", name, "--role=client", f"--tenant={tenant}")
+    call("", "keys", "add", "keys", "bob", "--role=client")
+    call("", "keys", "add", "keys", "root", "--role=client", "--all-tenants")
     (tmp_path / "run.yaml").write_text(run_file(8, "random"))
     with cluster_up(BIN / "warpsmith", tmp_path, "--keys=keys", "--workers=0"):
         assert call("alice", "run", "run.yaml", "--detach").returncode == 0
@@ -147,9 +149,11 @@ def test_a_bound_key_sees_only_its_tenants_runs(tmp_path):
             name: [
                 run["owner"] for run in json.loads(call(name, "status", "--json").stdout)["runs"]
             ]
-            for name in ("alice", "eve", "client")
+            for name in ("alice", "eve", "bob", "client", "root", "all-tenants")
         }
-        assert owners == {"alice": ["alice"], "eve": [], "client": ["alice"]}
+        assert {name: seen for name, seen in owners.items() if seen} == {
+            name: ["alice"] for name in ("alice", "root", "all-tenants")
+        }
         assert call("alice", "priority", "1", "low").returncode == 0
         assert b"only an operator" in call("alice", "priority", "1", "high").stderr
         assert call("eve", "cancel", "1").returncode != 0

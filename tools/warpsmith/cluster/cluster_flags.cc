@@ -80,7 +80,11 @@ void AddKeys(CLI::App* app, Invocation* action) {
   keys.app->add_option("--role", o.role, "role of the new key")
       ->check(CLI::IsMember({"coordinator", "learner", "worker", "client", "operator"}))
       ->capture_default_str();
-  keys.app->add_option("--tenant", o.tenant, "confine the new key to the work of this tenant");
+  auto* tenant = keys.app->add_option(
+      "--tenant", o.tenant,
+      "confine the new key to the work of this tenant (a client's default: default)");
+  keys.app->add_flag("--all-tenants", o.all_tenants, "let the new client's key act as any tenant")
+      ->excludes(tenant);
   keys.app->add_flag("--old", o.old, "remove only the keys that rotation replaced");
 }
 

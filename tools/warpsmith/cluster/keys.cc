@@ -82,11 +82,14 @@ Status CreateKeys(const KeysOptions& options, KeyFolder& folder) {
     return Fail(ErrorCode::kInvalidInput,
                 options.directory + " has keys already: `warpsmith keys add` makes more of them");
   RETURN_IF_ERROR(MakeDirectories(options.directory));
-  for (const Role role : kRoles) RETURN_IF_ERROR(folder.Add({role, std::string(ToString(role))}));
+  for (const Role role : kRoles)
+    RETURN_IF_ERROR(folder.Add(
+        {role, std::string(ToString(role)), role == Role::kClient ? kDefaultTenant : ""}));
+  RETURN_IF_ERROR(folder.Add({Role::kClient, "all-tenants"}));
   return WriteStdout(
-      fmt::format("{0}/coordinator.key, learner.key, worker.key, client.key and operator.key are "
-                  "secret: give each\nprogram or person their own key with peers.toml beside it, "
-                  "and name it with --keys or WARPSMITH_KEYS.\n",
+      fmt::format("{0}/coordinator.key, learner.key, worker.key, client.key, all-tenants.key and "
+                  "operator.key are secret:\ngive each program or person their own key with "
+                  "peers.toml beside it, and name it with --keys or WARPSMITH_KEYS.\n",
                   options.directory));
 }
 
@@ -116,7 +119,8 @@ Status ChangeKeys(const KeysOptions& options, KeyFolder& folder) {
       if (!MayActAs(*role, Role::kClient))
         return Fail(ErrorCode::kInvalidInput, "--tenant needs --role client or --role operator");
     }
-    return folder.Add({*role, options.name, options.tenant});
+    const bool confined = *role == Role::kClient && options.tenant.empty() && !options.all_tenants;
+    return folder.Add({*role, options.name, confined ? kDefaultTenant : options.tenant});
   }
   if (!known)
     return Fail(ErrorCode::kNotFound, "there is no key named " + options.name +
@@ -128,8 +132,9 @@ Status ChangeKeys(const KeysOptions& options, KeyFolder& folder) {
 }  // namespace
 
 Result<int> RunKeys(const KeysOptions& options) {
-  if (!options.tenant.empty() && options.action != "add")
-    return Fail(ErrorCode::kInvalidInput, "--tenant belongs to `warpsmith keys add`");
+  if ((!options.tenant.empty() || options.all_tenants) && options.action != "add")
+    return Fail(ErrorCode::kInvalidInput,
+                "--tenant and --all-tenants belong to `warpsmith keys add`");
   KeyFolder folder(options.directory);
   if (options.action == "create") {
     RETURN_IF_ERROR(CreateKeys(options, folder));

@@ -279,10 +279,15 @@ class House {
                                   "--directory",
                                   (directory_ / "gateway").string(),
                                   "--keys",
-                                  KeyOf("client")};
+                                  KeyOf(GatewayKeyName())};
     // Without keys it is for the user's own gateway.toml to name a file of tokens.
     if (!options_.keys.empty()) argv.insert(argv.end(), {"--tokens", Tokens().string()});
     return WithLog("gateway", std::move(argv), "gateway");
+  }
+
+  // In a key folder that release 0.7 or an earlier one created, client.key is the unbound key.
+  std::string GatewayKeyName() const {
+    return fs::exists(KeyOf("all-tenants")) ? "all-tenants" : "client";
   }
 
   // A cluster with keys is not open to everybody on this machine: HTTP needs tokens then.

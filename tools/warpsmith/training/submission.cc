@@ -31,11 +31,12 @@ Result<bool> HasPassedLint(Client& client, RunUpload& upload, const std::string&
   return PassedLintEarlier(AllTasks(spec), device);
 }
 
-// A client behind a gateway shares no disk with the learner. A path that does not exist here may
-// still exist there.
+// A client behind a gateway shares no disk with the learner, and a bound one may not read that
+// disk. A path that does not exist here may still exist there.
 Status UploadConversations(Client& client, RunSpec& spec) {
   std::error_code ignored;
-  if (!client.through_gateway() || !std::filesystem::exists(spec.conversations, ignored)) return {};
+  const bool uploads = client.through_gateway() || client.has_bound_key();
+  if (!uploads || !std::filesystem::exists(spec.conversations, ignored)) return {};
   fmt::print(stderr, "uploading {} to the learner\n", spec.conversations);
   const Result<std::string> uploaded = UploadToLearner(client, spec.conversations);
   if (!uploaded) return Wrap(uploaded.error(), "demonstrations");
