@@ -1,12 +1,12 @@
 #include "common/net/frame_socket.h"
 
-#include <poll.h>
-#include <sys/socket.h>
 #include <sys/uio.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+
+#include "common/base/descriptors.h"
 
 namespace warpsmith {
 namespace {
@@ -32,22 +32,11 @@ bool PeerGone(int error) {
   return error == EPIPE || error == ECONNRESET || error == ENOTCONN || error == EBADF;
 }
 
-// Whether the socket became ready in the time left; an error or a hang-up counts as ready.
+// Polls without sleeping until `awake_until`, and then sleeps until `deadline`.
 bool WaitFor(int fd, short events, TimePoint deadline, TimePoint awake_until = {}) {
-  while (std::chrono::steady_clock::now() < awake_until) {
-    pollfd entry{fd, events, 0};
-    if (::poll(&entry, 1, 0) > 0) return true;
-  }
-  for (;;) {
-    const auto left = deadline - std::chrono::steady_clock::now();
-    pollfd entry{fd, events, 0};
-    const auto wait_ms =
-        std::chrono::ceil<std::chrono::milliseconds>(std::max(left, Duration{})).count();
-    const int ready = ::poll(&entry, 1, static_cast<int>(std::min<int64_t>(wait_ms, 1'000'000)));
-    if (ready > 0) return true;
-    if (ready < 0 && errno != EINTR) return true;
-    if (ready == 0 && left <= Duration{}) return false;
-  }
+  while (std::chrono::steady_clock::now() < awake_until)
+    if (WaitUntilReady(fd, events, {})) return true;
+  return WaitUntilReady(fd, events, deadline - std::chrono::steady_clock::now());
 }
 
 void TakeDescriptors(msghdr& message, std::vector<UniqueFd>& into) {
@@ -65,11 +54,8 @@ void TakeDescriptors(msghdr& message, std::vector<UniqueFd>& into) {
 }  // namespace
 
 Result<std::pair<FrameSocket, FrameSocket>> FrameSocket::MakePair() {
-  int fds[2];
-  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) != 0)
-    return Fail(ErrorCode::kExhausted, std::string("no socket pair: ") + std::strerror(errno) +
-                                           "; raise the limit of open files (ulimit -n)");
-  return std::pair(FrameSocket(UniqueFd(fds[0])), FrameSocket(UniqueFd(fds[1])));
+  ASSIGN_OR_RETURN(auto ends, MakeSocketPair(SOCK_STREAM));
+  return std::pair(FrameSocket(std::move(ends.first)), FrameSocket(std::move(ends.second)));
 }
 
 Status FrameSocket::Send(std::span<const char> bytes, std::span<const int> fds, Duration timeout) {
@@ -83,30 +69,12 @@ Status FrameSocket::Send(std::span<const char> bytes, std::span<const int> fds, 
   size_t sent = 0;
   const size_t total = sizeof header + bytes.size();
   while (sent < total) {
-    iovec parts[2];
-    int count = 0;
-    if (sent < sizeof header)
-      parts[count++] = {reinterpret_cast<char*>(const_cast<Header*>(&header)) + sent,
-                        sizeof header - sent};
-    const size_t body = sent > sizeof header ? sent - sizeof header : 0;
-    if (body < bytes.size())
-      parts[count++] = {const_cast<char*>(bytes.data()) + body, bytes.size() - body};
-
-    msghdr message{};
-    message.msg_iov = parts;
-    message.msg_iovlen = static_cast<size_t>(count);
-    ControlBuffer control{};
-    if (sent == 0 && !fds.empty()) {  // descriptors travel with the first byte
-      message.msg_control = control.bytes;
-      message.msg_controllen = CMSG_SPACE(fds.size_bytes());
-      cmsghdr* part = CMSG_FIRSTHDR(&message);
-      part->cmsg_level = SOL_SOCKET;
-      part->cmsg_type = SCM_RIGHTS;
-      part->cmsg_len = CMSG_LEN(fds.size_bytes());
-      std::memcpy(CMSG_DATA(part), fds.data(), fds.size_bytes());
-    }
-
-    const ssize_t n = ::sendmsg(fd_.get(), &message, MSG_NOSIGNAL | MSG_DONTWAIT);
+    const size_t of_head = std::min(sent, sizeof header);
+    // Descriptors travel with the first byte.
+    const ssize_t n = SendWithDescriptors(
+        fd_.get(), sent == 0 ? fds : std::span<const int>(), MSG_DONTWAIT,
+        std::string_view(reinterpret_cast<const char*>(&header), sizeof header).substr(of_head),
+        std::string_view(bytes.data(), bytes.size()).substr(sent - of_head));
     if (n >= 0) {
       sent += static_cast<size_t>(n);
     } else if (errno == EAGAIN || errno == EWOULDBLOCK) {

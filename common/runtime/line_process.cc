@@ -1,17 +1,15 @@
 #include "common/runtime/line_process.h"
 
 #include <fmt/format.h>
-#include <poll.h>
-#include <sys/socket.h>
 
 #include <array>
 #include <cerrno>
 #include <chrono>
-#include <cstring>
 #include <filesystem>
 #include <string_view>
 #include <system_error>
 
+#include "common/base/descriptors.h"
 #include "common/runtime/files.h"
 #include "common/runtime/suspension.h"
 
@@ -26,11 +24,8 @@ Result<std::string> LineProcess::Ask(const std::optional<std::string>& request, 
 
 Status LineProcess::Start() {
   if (running()) return {};
-  std::array<int, 2> ends{};
-  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0)
-    return Fail(ErrorCode::kExhausted, std::string("socketpair: ") + std::strerror(errno));
-  socket_ = UniqueFd(ends[0]);
-  const UniqueFd theirs(ends[1]);
+  UniqueFd theirs;
+  ASSIGN_OR_RETURN(std::tie(socket_, theirs), MakeSocketPair(SOCK_STREAM));
   std::error_code ignored;
   if (std::filesystem::is_regular_file(program_.stderr_path, ignored))
     std::filesystem::remove(program_.stderr_path, ignored);
@@ -42,18 +37,17 @@ Status LineProcess::Start() {
 
 Result<std::string> LineProcess::Exchange(std::string_view unsent, Duration limit,
                                           const std::stop_token& stop) {
-  constexpr int kPollMs = 100;
+  constexpr Duration kPoll = std::chrono::milliseconds(100);
   constexpr size_t kMaxReplyBytes = size_t{256} << 20;
   const TimePoint deadline = RunningClock().Now() + limit;
   std::string reply;
   std::array<char, 1 << 16> bytes{};
   while (!stop.stop_requested() && RunningClock().Now() < deadline) {
-    pollfd ready{.fd = socket_.get(), .events = POLLOUT, .revents = 0};
-    if (unsent.empty()) ready.events = POLLIN;
-    if (::poll(&ready, 1, kPollMs) <= 0) continue;
-    const ssize_t size = unsent.empty() ? ::recv(ready.fd, bytes.data(), bytes.size(), MSG_DONTWAIT)
-                                        : ::send(ready.fd, unsent.data(), unsent.size(),
-                                                 MSG_DONTWAIT | MSG_NOSIGNAL);
+    const int fd = socket_.get();
+    if (!WaitUntilReady(fd, unsent.empty() ? POLLIN : POLLOUT, kPoll)) continue;
+    const ssize_t size =
+        unsent.empty() ? ::recv(fd, bytes.data(), bytes.size(), MSG_DONTWAIT)
+                       : ::send(fd, unsent.data(), unsent.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
     if (size < 0 && (errno == EINTR || errno == EAGAIN)) continue;
     if (size <= 0) return Fail(ErrorCode::kUnavailable, WhyItEnded());
     if (!unsent.empty()) {

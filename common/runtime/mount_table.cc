@@ -29,11 +29,12 @@ std::vector<MountEntry> ReadMountTable(const std::filesystem::path& root) {
   std::ifstream table(root / "proc/self/mountinfo");
   for (std::string line; std::getline(table, line);) {
     std::istringstream fields(line);
-    std::string skipped, subtree, point;
-    fields >> skipped >> skipped >> skipped >> subtree >> point;
+    std::string skipped, device, subtree, point;
+    fields >> skipped >> skipped >> device >> subtree >> point;
     while (fields >> skipped && skipped != "-") {
     }
-    MountEntry mount{.subtree = UnescapeMountPath(subtree), .point = UnescapeMountPath(point)};
+    MountEntry mount{
+        .device = device, .subtree = UnescapeMountPath(subtree), .point = UnescapeMountPath(point)};
     if (!(fields >> mount.type)) continue;
     // The source, which precedes the options, may be empty.
     mount.options = line.substr(line.rfind(' ') + 1);

@@ -8,6 +8,7 @@
 namespace warpsmith {
 
 struct MountEntry {
+  std::string device;             // It is written as MAJOR:MINOR.
   std::filesystem::path subtree;  // This folder of the file system appears at the mount point.
   std::filesystem::path point;
   std::string type;

@@ -2,11 +2,12 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <poll.h>
 #include <unistd.h>
 
 #include <array>
 #include <chrono>
+
+#include "common/base/descriptors.h"
 
 namespace warpsmith {
 
@@ -16,13 +17,9 @@ Result<EndedChild> RunToEnd(SubprocessOptions program, const RunToEndOptions& op
   std::map<int, UniqueFd> readers, writers;
   std::map<int, std::string> captured;
   for (const int fd : options.capture) {
-    std::array<int, 2> ends{};
-    if (::pipe2(ends.data(), O_CLOEXEC) != 0)
-      return Fail(ErrorCode::kExhausted, "no file descriptor is left for the output of " + name);
-    readers[fd] = UniqueFd(ends[0]);
-    writers[fd] = UniqueFd(ends[1]);
-    ::fcntl(ends[0], F_SETFL, O_NONBLOCK);
-    program.fds[fd] = ends[1];
+    ASSIGN_OR_RETURN(std::tie(readers[fd], writers[fd]), MakePipe());
+    ::fcntl(readers[fd].get(), F_SETFL, O_NONBLOCK);
+    program.fds[fd] = writers[fd].get();
   }
   ASSIGN_OR_RETURN(Subprocess child, Subprocess::Start(program));
   writers.clear();

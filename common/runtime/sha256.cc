@@ -1,5 +1,6 @@
 #include "common/runtime/sha256.h"
 
+#include <fmt/format.h>
 #include <openssl/evp.h>
 
 #include <array>
@@ -29,14 +30,7 @@ void Sha256::Update(std::string_view bytes) {
 std::string Sha256::Finish() {
   std::array<unsigned char, 32> digest;
   CHECK(EVP_DigestFinal_ex(context_->md.get(), digest.data(), nullptr) == 1, "a digest ends once");
-  constexpr char kDigits[] = "0123456789abcdef";
-  std::string hex;
-  hex.reserve(2 * digest.size());
-  for (unsigned char byte : digest) {
-    hex += kDigits[byte >> 4];
-    hex += kDigits[byte & 15];
-  }
-  return hex;
+  return fmt::format("{:02x}", fmt::join(digest, ""));
 }
 
 std::string Sha256Hex(std::string_view bytes) {

@@ -1,7 +1,6 @@
 #include "common/runtime/subprocess.h"
 
 #include <fcntl.h>
-#include <poll.h>
 #include <sched.h>
 #include <signal.h>
 #include <sys/prctl.h>
@@ -16,6 +15,7 @@
 #include <thread>
 
 #include "common/base/check.h"
+#include "common/base/descriptors.h"
 
 // Bits of linux/close_range.h, which older headers lack.
 #ifndef CLOSE_RANGE_CLOEXEC
@@ -141,17 +141,6 @@ Result<Prepared> Prepare(const SubprocessOptions& options) {
   return prepared;
 }
 
-int PollUntil(int fd, TimePoint deadline) {
-  for (;;) {
-    const auto left = std::max(deadline - std::chrono::steady_clock::now(), Duration{});
-    const auto ms = std::chrono::ceil<std::chrono::milliseconds>(left).count();
-    pollfd entry{fd, POLLIN, 0};
-    const int ready = ::poll(&entry, 1, static_cast<int>(std::min<int64_t>(ms, 1'000'000)));
-    if (ready > 0) return ready;
-    if (ready == 0 && left == Duration{}) return 0;
-  }
-}
-
 }  // namespace
 
 void RaiseLimitOfOpenFiles() {
@@ -165,18 +154,12 @@ void RaiseLimitOfOpenFiles() {
 Result<Subprocess> Subprocess::Start(const SubprocessOptions& options) {
   ASSIGN_OR_RETURN(Prepared prepared, Prepare(options));
   KeepEndedChildren();
-  int report[2];
-  if (::pipe2(report, O_CLOEXEC) != 0) return NoDescriptor("pipe");
-  UniqueFd report_read(report[0]);
+  ASSIGN_OR_RETURN(auto report, MakePipe());
   int above = 3;
   for (const auto& [target, copy] : prepared.fds) above = std::max(above, target + 1);
-  UniqueFd report_write(::fcntl(report[1], F_DUPFD_CLOEXEC, above));
-  const int no_report = errno;
-  ::close(report[1]);
-  if (!report_write.valid()) {
-    errno = no_report;
-    return NoDescriptor("pipe");
-  }
+  UniqueFd report_write(::fcntl(report.second.get(), F_DUPFD_CLOEXEC, above));
+  if (!report_write.valid()) return NoDescriptor("pipe");
+  report.second.Reset();
   prepared.report = report_write.get();
 
   const pid_t parent = ::getpid();
@@ -203,7 +186,7 @@ Result<Subprocess> Subprocess::Start(const SubprocessOptions& options) {
 
   ChildFailure failure;
   ssize_t n;
-  do n = ::read(report_read.get(), &failure, sizeof failure);
+  do n = ::read(report.first.get(), &failure, sizeof failure);
   while (n < 0 && errno == EINTR);
   if (n == sizeof failure) {
     const bool absent =
@@ -253,7 +236,9 @@ bool Subprocess::Reap() {
 std::optional<ExitReport> Subprocess::Wait(Duration timeout) {
   CHECK(pid_ >= 0, "a child was started");
   const TimePoint deadline = std::chrono::steady_clock::now() + timeout;
-  while (!exit_ && PollUntil(pidfd_.get(), deadline) > 0 && !Reap()) {
+  while (!exit_ &&
+         WaitUntilReady(pidfd_.get(), POLLIN, deadline - std::chrono::steady_clock::now()) &&
+         !Reap()) {
     if (std::chrono::steady_clock::now() >= deadline) break;
     std::this_thread::sleep_for(kReapLook);
   }

@@ -1,17 +1,13 @@
 #include "common/runtime/triton_installation.h"
 
 #include <fmt/format.h>
-#include <sys/mman.h>
-#include <unistd.h>
 
 #include <array>
 #include <chrono>
 #include <sstream>
 
-#include "common/runtime/files.h"
-#include "common/runtime/memory_file.h"
 #include "common/runtime/python_command.h"
-#include "common/runtime/subprocess.h"
+#include "common/runtime/run_to_end.h"
 
 namespace warpsmith {
 namespace {
@@ -31,15 +27,12 @@ print(version, os.path.realpath(sys.executable), packages, os.path.realpath(libr
 )python";
 
 Result<TritonInstallation> ProbeTriton() {
-  ASSIGN_OR_RETURN(const UniqueFd output, MakeMemoryFile("triton", MFD_CLOEXEC, 0));
-  auto python = Subprocess::Start({.argv = {"/usr/bin/env", Python(), "-c", kTritonProbe},
-                                   .fds = {{STDOUT_FILENO, output.get()}},
-                                   .stderr_path = "/dev/null"});
+  const auto python =
+      RunToEnd({.argv = {"/usr/bin/env", Python(), "-c", kTritonProbe}, .stderr_path = "/dev/null"},
+               {.capture = {1}, .limit = std::chrono::seconds(20)});
   std::array<std::string, 4> lines;
-  if (python && python->Wait(std::chrono::seconds(20))) {
-    std::istringstream text(ReadFile(fmt::format("/proc/self/fd/{}", output.get())).value_or(""));
-    for (std::string& line : lines) std::getline(text, line);
-  }
+  std::istringstream text(python ? python->captured.at(1) : "");
+  for (std::string& line : lines) std::getline(text, line);
   if (lines[0].starts_with(kSupportedTriton))
     return TritonInstallation{lines[0], lines[1], lines[2], lines[3]};
   const std::string found = lines[0].empty() ? "no Triton" : "Triton " + lines[0];

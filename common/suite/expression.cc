@@ -8,6 +8,7 @@
 #include <limits>
 
 #include "common/base/parse.h"
+#include "common/base/text.h"
 #include "common/model/tasks/expression_parser.h"
 
 namespace warpsmith {
@@ -15,7 +16,6 @@ namespace {
 
 using expression_grammar::IsDigit;
 using expression_grammar::IsLetter;
-using expression_grammar::IsSpace;
 
 constexpr std::array<std::string_view, 3> kFunctions{"ceil_div", "min", "max"};
 
@@ -94,12 +94,6 @@ class IntegerArithmetic {
 
   const Names* names_;
 };
-
-std::string_view Trim(std::string_view text) {
-  while (!text.empty() && IsSpace(text.front())) text.remove_prefix(1);
-  while (!text.empty() && IsSpace(text.back())) text.remove_suffix(1);
-  return text;
-}
 
 }  // namespace
 

@@ -1,7 +1,6 @@
 #include "common/suite/solution_json.h"
 
 #include <fmt/ranges.h>
-#include <strings.h>
 
 #include <algorithm>
 #include <array>
@@ -117,8 +116,7 @@ Result<std::string> CandidateOfSolution(const nlohmann::json& solution,
 
 std::optional<JsonSolution> ReadJsonSolution(const std::filesystem::path& file) {
   std::error_code error;
-  if (strcasecmp(file.extension().c_str(), ".json") != 0 ||
-      !std::filesystem::is_regular_file(file, error))
+  if (!HasExtension(file, ".json") || !std::filesystem::is_regular_file(file, error))
     return std::nullopt;
   const std::string text = ReadTextFile(file, kMaxSolutionBytes).value_or("");
   if (text.find("\"sources\"") == std::string::npos) return std::nullopt;

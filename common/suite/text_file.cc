@@ -2,7 +2,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <poll.h>
+#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -11,6 +11,7 @@
 #include <chrono>
 #include <cstring>
 
+#include "common/base/descriptors.h"
 #include "common/base/unique_fd.h"
 
 namespace warpsmith {
@@ -25,16 +26,6 @@ tl::unexpected<Error> CannotRead(const std::filesystem::path& path, int error) {
   return Fail(error == EACCES ? ErrorCode::kInvalidInput : ErrorCode::kNotFound,
               fmt::format("{}: cannot be read: {}{}", path.string(), std::strerror(error),
                           error == EACCES ? "; check its permissions" : ""));
-}
-
-// Whether there is something to read, or its end; no, where nothing came for so long.
-bool Readable(int fd, Duration wait) {
-  pollfd entry{fd, POLLIN, 0};
-  const auto wait_ms = std::chrono::ceil<std::chrono::milliseconds>(wait).count();
-  int ready = 0;
-  do ready = ::poll(&entry, 1, static_cast<int>(wait_ms));
-  while (ready < 0 && errno == EINTR);
-  return ready != 0;
 }
 
 tl::unexpected<Error> NothingCame(const std::filesystem::path& path, Duration wait) {
@@ -56,7 +47,8 @@ Result<std::string> ReadTextFile(const std::filesystem::path& path, size_t max_b
   struct stat status;
   if (::fstat(fd.get(), &status) != 0) return CannotRead(path, errno);
   if (S_ISDIR(status.st_mode)) return CannotRead(path, EISDIR);
-  bool silent = !S_ISREG(status.st_mode) && !Readable(fd.get(), patience.for_a_writer);
+  bool silent =
+      !S_ISREG(status.st_mode) && !WaitUntilReady(fd.get(), POLLIN, patience.for_a_writer);
 
   std::string text;
   char buffer[64 << 10];
@@ -72,11 +64,15 @@ Result<std::string> ReadTextFile(const std::filesystem::path& path, size_t max_b
       text.append(buffer, static_cast<size_t>(n));
     else if (errno != EAGAIN)
       return CannotRead(path, errno);
-    else if (!Readable(fd.get(), patience.for_its_words))
+    else if (!WaitUntilReady(fd.get(), POLLIN, patience.for_its_words))
       return NothingCame(path, patience.for_its_words);
   }
   return Fail(ErrorCode::kInvalidInput,
               fmt::format("{}: more than {} bytes", path.string(), max_bytes));
+}
+
+bool HasExtension(const std::filesystem::path& path, const char* extension) {
+  return strcasecmp(path.extension().c_str(), extension) == 0;
 }
 
 }  // namespace warpsmith

@@ -23,4 +23,7 @@ struct PipePatience {
 Result<std::string> ReadTextFile(const std::filesystem::path& path, size_t max_bytes,
                                  PipePatience patience = {});
 
+// Returns whether a user's file has this extension in either case, as `problem.PY` has ".py".
+[[nodiscard]] bool HasExtension(const std::filesystem::path& path, const char* extension);
+
 }  // namespace warpsmith

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "common/base/text.h"
 #include "common/model/candidates/same_kernel.h"
 #include "common/model/outcomes/outcome.h"
 #include "common/model/runs/policy_kind.h"
@@ -19,10 +20,6 @@ constexpr size_t kArchivePoolEpisodes = 32;
 constexpr Duration kArchiveReadInterval = std::chrono::seconds(1);
 
 using Trigram = std::array<std::string_view, 3>;
-
-bool IsWordCharacter(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
-}
 
 // Returns the sorted set of a source's token trigrams. A token is a word or one other character.
 std::vector<Trigram> TrigramsOf(std::string_view source) {

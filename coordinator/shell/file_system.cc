@@ -6,8 +6,8 @@
 
 #include <algorithm>
 #include <array>
-#include <fstream>
-#include <sstream>
+
+#include "common/runtime/mount_table.h"
 
 namespace warpsmith {
 namespace {
@@ -34,29 +34,16 @@ FileSystem Classify(const std::string& type, const std::string& options) {
 
 }  // namespace
 
-FileSystem FindFileSystem(std::string_view mountinfo, std::string_view device) {
-  std::istringstream lines{std::string(mountinfo)};
-  for (std::string line; std::getline(lines, line);) {
-    std::istringstream words(line);
-    std::string word;
-    if (!(words >> word >> word >> word) || word != device) continue;
-    // A lone hyphen ends the optional fields. The type, source and options follow it.
-    while (words >> word && word != "-") {
-    }
-    std::string type;
-    std::string options;
-    if (words >> type >> word >> options) return Classify(type, options);
-  }
+FileSystem FindFileSystem(std::string_view device, const std::filesystem::path& root) {
+  for (const MountEntry& mount : ReadMountTable(root))
+    if (mount.device == device) return Classify(mount.type, mount.options);
   return {};
 }
 
 FileSystem FileSystemOf(const std::filesystem::path& directory) {
   struct stat status {};
   if (::stat(directory.empty() ? "." : directory.c_str(), &status) != 0) return {};
-  std::ostringstream mountinfo;
-  mountinfo << std::ifstream("/proc/self/mountinfo").rdbuf();
-  return FindFileSystem(mountinfo.str(),
-                        fmt::format("{}:{}", major(status.st_dev), minor(status.st_dev)));
+  return FindFileSystem(fmt::format("{}:{}", major(status.st_dev), minor(status.st_dev)));
 }
 
 }  // namespace warpsmith

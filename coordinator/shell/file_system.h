@@ -18,9 +18,10 @@ struct FileSystem {
   std::string description;  // It names the type and any mount option that disables locks.
 };
 
-// Looks up a device, written as "MAJOR:MINOR", in the text of /proc/self/mountinfo. An unknown
+// Looks up a device, written as "MAJOR:MINOR", in the mount table under `root`. An unknown
 // device or type is local.
-[[nodiscard]] FileSystem FindFileSystem(std::string_view mountinfo, std::string_view device);
+[[nodiscard]] FileSystem FindFileSystem(std::string_view device,
+                                        const std::filesystem::path& root = "/");
 
 [[nodiscard]] FileSystem FileSystemOf(const std::filesystem::path& directory);
 

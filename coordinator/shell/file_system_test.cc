@@ -22,13 +22,15 @@ constexpr std::string_view kMountinfo = R"(25 1 254:0 / / rw,relatime shared:1 -
 
 TEST(FileSystem, ClassifiesMountsByTypeAndLockOptions) {
   using enum FileSystem::Kind;
+  const TempDirectory root = TempDirectory::Make("warpsmith-mounts").value();
+  ASSERT_TRUE(WriteFileAtomically(root.path() / "proc/self/mountinfo", kMountinfo));
   for (const auto& [device, kind] :
        {std::pair("254:0", kLocal), std::pair("0:4", kNetwork),
         std::pair("0:41", kNetworkWithoutLocks), std::pair("0:42", kNetwork),
         std::pair("0:43", kNetworkWithoutLocks), std::pair("0:44", kNetworkWithoutLocks),
         std::pair("0:45", kLocal), std::pair("9:9", kLocal)})
-    EXPECT_EQ(FindFileSystem(kMountinfo, device).kind, kind) << device;
-  EXPECT_EQ(FindFileSystem(kMountinfo, "0:41").description, "nfs with nolock");
+    EXPECT_EQ(FindFileSystem(device, root.path()).kind, kind) << device;
+  EXPECT_EQ(FindFileSystem("0:41", root.path()).description, "nfs with nolock");
   EXPECT_EQ(FileSystemOf("/proc").description, "proc");
 }
 

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 
+#include "common/base/text.h"
 #include "devices/device/device_code.h"
 #include "devices/device/source_text.h"
 
@@ -45,14 +45,6 @@ constexpr std::array kAllowedHeaders = {"cuda_runtime.h",
                                         "warpsmith/bulk.cuh",
                                         "warpsmith/mma.cuh"};
 
-std::string Trim(std::string text) {
-  const auto space = [](unsigned char c) { return std::isspace(c); };
-  while (!text.empty() && space(text.back())) text.pop_back();
-  size_t lead = 0;
-  while (lead < text.size() && space(text[lead])) ++lead;
-  return text.substr(lead);
-}
-
 bool IsAllowedHeader(const std::string& name) {
   if (name.find("..") != std::string::npos || name.find('\\') != std::string::npos) return false;
   for (const std::string_view allowed : kAllowedHeaders) {
@@ -64,7 +56,7 @@ bool IsAllowedHeader(const std::string& name) {
 }
 
 std::variant<std::string, Rejected> IncludeName(const Directive& directive) {
-  const std::string rest = Trim(directive.rest);
+  const std::string rest(Trim(directive.rest));
   const bool angle = rest.size() > 2 && rest.front() == '<' && rest.back() == '>';
   const bool quoted = rest.size() > 2 && rest.front() == '"' && rest.back() == '"';
   if (!angle && !quoted)

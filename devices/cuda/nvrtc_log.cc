@@ -7,6 +7,7 @@
 #include <set>
 
 #include "common/base/parse.h"
+#include "common/base/text.h"
 
 namespace warpsmith {
 namespace {
@@ -75,9 +76,7 @@ PtxasReport ReadPtxasReport(std::string_view log, std::string_view symbol) {
   bool own_properties = false;  // A called function has properties too.
   int line_number = 0;
   while (!log.empty()) {
-    const size_t end = std::min(log.find('\n'), log.size());
-    const std::string_view line = log.substr(0, end);
-    log.remove_prefix(std::min(end + 1, log.size()));
+    const std::string_view line = TakeLine(log);
     if (line_number++ > 0 && line.find("Compiling entry function") != std::string_view::npos) break;
     if (line.find("Function properties for") != std::string_view::npos)
       own_properties = line.ends_with(symbol);

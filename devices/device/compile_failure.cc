@@ -9,6 +9,7 @@
 #include <optional>
 #include <set>
 
+#include "common/base/text.h"
 #include "devices/device/source_text.h"
 
 namespace warpsmith {
@@ -243,23 +244,13 @@ bool IsError(std::string_view line) {
          line.find("error #") != std::string_view::npos;
 }
 
-std::vector<std::string_view> Lines(std::string_view log) {
-  std::vector<std::string_view> lines;
-  while (!log.empty()) {
-    const size_t end = std::min(log.find('\n'), log.size());
-    lines.push_back(log.substr(0, end));
-    log.remove_prefix(std::min(end + 1, log.size()));
-  }
-  return lines;
-}
-
 }  // namespace
 
 CompileError ExplainFailure(std::string_view log, std::string_view text,
                             const std::vector<std::string>& kernels) {
   std::string authors, first_error, first_of_ours;
   bool ours = false;
-  for (const std::string_view line : Lines(log)) {
+  for (const std::string_view line : SplitAt(log, '\n')) {
     // What begins with a blank belongs to the message before it.
     if (!line.empty() && line.front() != ' ')
       ours = std::any_of(kOurs.begin(), kOurs.end(),

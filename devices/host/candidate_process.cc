@@ -6,13 +6,11 @@
 #include <linux/close_range.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
-#include <poll.h>
 #include <sched.h>
 #include <signal.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
-#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -25,6 +23,7 @@
 #include <vector>
 
 #include "common/base/check.h"
+#include "common/base/descriptors.h"
 #include "common/runtime/memory_file.h"
 #include "devices/host/syscall_filter.h"
 
@@ -35,7 +34,7 @@ constexpr Duration kStartLimit = std::chrono::seconds(10);
 // Exit statuses of a child that did not become the candidate.
 constexpr int kNoFilter = 125;
 constexpr int kNoExec = 127;
-constexpr int kDyingMs = 500;
+constexpr Duration kDyingLimit = std::chrono::milliseconds(500);
 // For each worker: a minute or two of work beside the other side's turns, and a stack for every
 // thread of a block.
 constexpr rlim_t kCpuSecondsEach = 120;
@@ -124,11 +123,8 @@ Result<std::unique_ptr<CandidateProcess>> CandidateProcess::Start(std::string_vi
   process->control_ = static_cast<host::Control*>(mapped);
   process->control_->program = program;
 
-  int pair[2];
-  if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0)
-    return Fail(ErrorCode::kExhausted, fmt::format("socketpair: {}", std::strerror(errno)));
-  process->socket_ = UniqueFd(pair[0]);
-  UniqueFd theirs(pair[1]);
+  UniqueFd theirs;
+  ASSIGN_OR_RETURN(std::tie(process->socket_, theirs), MakeSocketPair(SOCK_SEQPACKET));
   static const Result<std::vector<sock_filter>> to_start = MakeStartFilter();
   static const Result<std::vector<sock_filter>> to_run = MakeRunFilter();
   for (const auto* made : {&to_start, &to_run})
@@ -162,21 +158,8 @@ std::optional<host::Answer> CandidateProcess::Obey(host::Command command, std::s
                                                    Duration stall_limit) {
   if (pid_ < 0) return std::nullopt;
   command.number = ++last_command_;
-  iovec part{&command, sizeof(command)};
-  msghdr message{};
-  message.msg_iov = &part;
-  message.msg_iovlen = 1;
-  alignas(cmsghdr) char space[CMSG_SPACE(sizeof(int) * host::kMaxHostBuffers)] = {};
-  if (!fds.empty()) {
-    message.msg_control = space;
-    message.msg_controllen = CMSG_SPACE(fds.size_bytes());
-    cmsghdr* header = CMSG_FIRSTHDR(&message);
-    header->cmsg_level = SOL_SOCKET;
-    header->cmsg_type = SCM_RIGHTS;
-    header->cmsg_len = CMSG_LEN(fds.size_bytes());
-    std::memcpy(CMSG_DATA(header), fds.data(), fds.size_bytes());
-  }
-  if (sendmsg(socket_.get(), &message, MSG_NOSIGNAL) != sizeof(command)) {
+  const std::string_view bytes(reinterpret_cast<const char*>(&command), sizeof(command));
+  if (SendWithDescriptors(socket_.get(), fds, 0, bytes) != sizeof(command)) {
     Reap(false);
     return std::nullopt;
   }
@@ -219,42 +202,29 @@ bool CandidateProcess::Follow(ProgressWatch& watch, Duration stall_limit, TimePo
 }
 
 std::optional<host::Answer> CandidateProcess::Receive(Duration limit) {
-  const auto deadline = std::chrono::steady_clock::now() + limit;
-  for (;;) {
-    const auto left =
-        std::chrono::ceil<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
-    pollfd ready{socket_.get(), POLLIN, 0};
-    const int polled = poll(&ready, 1, static_cast<int>(std::max<int64_t>(left.count(), 0)));
-    if (polled < 0 && errno == EINTR) continue;
-    if (polled <= 0) {
-      Reap(true);
-      return std::nullopt;
-    }
-    host::Answer answer;
-    const ssize_t got = recv(socket_.get(), &answer, sizeof(answer), 0);
-    if (got < 0 && errno == EINTR) continue;
-    if (got != sizeof(answer)) {
-      Reap(false);
-      return std::nullopt;
-    }
-    if (answer.number != last_command_) {
-      Reap(true);
-      death_.timed_out = false;
-      death_.forged = true;
-      return std::nullopt;
-    }
-    answer.text[sizeof(answer.text) - 1] = '\0';
-    return answer;
+  if (!WaitUntilReady(socket_.get(), POLLIN, limit)) {
+    Reap(true);
+    return std::nullopt;
   }
+  host::Answer answer;
+  if (recv(socket_.get(), &answer, sizeof(answer), 0) != sizeof(answer)) {
+    Reap(false);
+    return std::nullopt;
+  }
+  if (answer.number != last_command_) {
+    Reap(true);
+    death_.timed_out = false;
+    death_.forged = true;
+    return std::nullopt;
+  }
+  answer.text[sizeof(answer.text) - 1] = '\0';
+  return answer;
 }
 
 void CandidateProcess::Reap(bool at_once) {
   // Its socket closed, so it is ending: killing it at once would hide the signal that ended it.
   const UniqueFd pidfd(static_cast<int>(syscall(SYS_pidfd_open, pid_, 0)));
-  if (pidfd.valid() && !at_once) {
-    pollfd ended{pidfd.get(), POLLIN, 0};
-    poll(&ended, 1, kDyingMs);
-  }
+  if (pidfd.valid() && !at_once) (void)WaitUntilReady(pidfd.get(), POLLIN, kDyingLimit);
   kill(pid_, SIGKILL);
   int status = 0;
   while (waitpid(pid_, &status, 0) < 0 && errno == EINTR) {

@@ -13,6 +13,7 @@
 #include <set>
 #include <utility>
 
+#include "common/base/text.h"
 #include "common/model/outcomes/unsupported.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
@@ -290,9 +291,7 @@ uint64_t TraitsOf(const ObjectFile& object) {
 // no mistake. g++ quotes the names that it does not know.
 std::optional<Rejected> Lacking(std::string_view log) {
   while (!log.empty()) {
-    const size_t end = std::min(log.find('\n'), log.size());
-    const std::string_view line = log.substr(0, end);
-    log.remove_prefix(std::min(end + 1, log.size()));
+    const std::string_view line = TakeLine(log);
     const size_t error = line.find(": error: ");
     if (error == std::string_view::npos) continue;
     constexpr std::string_view kUnsupported = "unsupported on the host device: ";
@@ -492,9 +491,7 @@ std::string PublicCompilerLog(std::string_view log, const std::filesystem::path&
   const std::string root = share.string() + "/";
   std::string out;
   while (!log.empty()) {
-    const size_t end = std::min(log.find('\n'), log.size());
-    std::string line(log.substr(0, end));
-    log.remove_prefix(std::min(end + 1, log.size()));
+    std::string line(TakeLine(log));
     if (line.starts_with("In file included from") || line.starts_with("                 from ") ||
         line.starts_with("compilation terminated") || line.starts_with("cc1plus: some warnings"))
       continue;

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <utility>
 
+#include "common/base/text.h"
 #include "common/model/outcomes/unsupported.h"
 #include "devices/device/device_code.h"
 
@@ -108,16 +108,8 @@ Rejected Unsupported(int line, std::string_view what) {
   return UnsupportedOnHost(fmt::format("{} (line {})", what, line));
 }
 
-std::string Trim(std::string_view text) {
-  while (!text.empty() && std::isspace(static_cast<unsigned char>(text.front())))
-    text.remove_prefix(1);
-  while (!text.empty() && std::isspace(static_cast<unsigned char>(text.back())))
-    text.remove_suffix(1);
-  return std::string(text);
-}
-
 std::optional<Rejected> CheckInclude(const Directive& directive) {
-  const std::string rest = Trim(directive.rest);
+  const std::string rest(Trim(directive.rest));
   const bool plain = rest.size() > 2 && ((rest.front() == '<' && rest.back() == '>') ||
                                          (rest.front() == '"' && rest.back() == '"'));
   if (!plain)
@@ -137,7 +129,7 @@ std::optional<Rejected> CheckDirective(const Directive& directive) {
   if (std::find(kDirectives.begin(), kDirectives.end(), directive.name) == kDirectives.end())
     return Rejected{fmt::format("line {}: #{} is not allowed", directive.line, directive.name)};
   if (directive.name == "include") return CheckInclude(directive);
-  const std::string rest = Trim(directive.rest);
+  const std::string rest(Trim(directive.rest));
   if (directive.name == "pragma" && rest.starts_with("GCC") &&
       rest.find("unroll") == std::string::npos)
     return Rejected{

@@ -11,6 +11,7 @@
 #include <set>
 #include <string_view>
 
+#include "common/base/text.h"
 #include "common/runtime/run_to_end.h"
 
 namespace warpsmith {
@@ -45,7 +46,7 @@ std::string GxxVersion() {
   const std::string gxx = Toolchain().gxx;
   const auto child = RunToEnd({.argv = {gxx, "-dumpfullversion"}},
                               {.capture = {1}, .limit = std::chrono::seconds(10)});
-  return child ? child->captured.at(1).substr(0, child->captured.at(1).find('\n')) : "";
+  return child ? std::string(FirstLine(child->captured.at(1))) : "";
 }
 
 }  // namespace
@@ -54,11 +55,9 @@ std::string FindProgram(std::initializer_list<const char*> names) {
   const char* path = std::getenv("PATH");
   const std::string folders = path == nullptr ? "/usr/local/bin:/usr/bin:/bin" : path;
   for (const char* name : names)
-    for (size_t at = 0; at <= folders.size();) {
-      const size_t end = std::min(folders.find(':', at), folders.size());
-      const std::string candidate = folders.substr(at, end - at) + "/" + name;
+    for (const std::string_view folder : SplitAt(folders, ':')) {
+      const std::string candidate = std::string(folder) + "/" + name;
       if (access(candidate.c_str(), X_OK) == 0 && !IsCompilerCache(candidate)) return candidate;
-      at = end + 1;
     }
   return "";
 }
@@ -73,10 +72,7 @@ std::vector<fs::path> FilesOf(const Toolchain& toolchain, const std::vector<fs::
   const std::string& text = listing->captured.at(1);
   std::set<fs::path> files = {"/etc/ld.so.cache"};
   // "/usr/bin/g++" · "  libc.so.6 => /lib/libc.so.6 (0x7f...)"
-  for (size_t at = 0; at < text.size();) {
-    const size_t end = std::min(text.find('\n', at), text.size());
-    const std::string_view line = std::string_view(text).substr(at, end - at);
-    at = end + 1;
+  for (const std::string_view line : SplitAt(text, '\n')) {
     const size_t begin = line.find('/');
     if (begin == std::string_view::npos) continue;
     files.insert(line.substr(begin, line.rfind(" (0x") - begin));

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "common/base/text.h"
 #include "evaluator/recorder/toolchain/host_part.h"
 #include "evaluator/source/headers.h"
 #include "evaluator/source/messages.h"
@@ -14,12 +15,10 @@ namespace {
 
 constexpr size_t kMaxSkippedNotes = 8;
 
-std::string_view FirstLineOf(std::string_view text) { return text.substr(0, text.find('\n')); }
-
 // Looks at the names that g++ quotes in the first error. In "'a' is not a member of 'b'", they
 // form the name b::a.
 std::optional<Rejected> FindUnsupportedLibrary(std::string_view log) {
-  const std::string_view line = FirstLineOf(log);
+  const std::string_view line = FirstLine(log);
   const size_t error = line.find(": error: ");
   if (error == std::string_view::npos) return std::nullopt;
   std::vector<std::string> names;
@@ -61,7 +60,7 @@ std::string SkippedHeaderNotes(const SourceProgram& program,
 
 // The device part has no host functions, so a device compiler calls one undeclared.
 std::string HostFunctionNote(const SourceProgram& program, std::string_view log) {
-  const std::string_view error = FirstLineOf(log);
+  const std::string_view error = FirstLine(log);
   for (const TranslationUnit& unit : program.units) {
     for (const Declaration& found : unit.device.parsed.declarations) {
       if (found.kind != DeclarationKind::kFunction || found.device || found.global ||
@@ -111,7 +110,7 @@ Outcome ExplainLinkFailure(std::string_view log, const SourceProgram& program) {
        {"undefined symbol", "undefined reference", "duplicate symbol", "multiple definition"})
     if (const size_t at = log.find(sign); at != std::string_view::npos)
       return CompileError{fmt::format("{}: error: {}", program.files.files().front().name,
-                                      FirstLineOf(log.substr(at)).substr(0, 1000))};
+                                      FirstLine(log.substr(at)).substr(0, 1000))};
   return Infrastructure{InfrastructureKind::kDriver,
                         fmt::format("the recorder cannot be linked: {}", log.substr(0, 1000))};
 }

@@ -4,6 +4,7 @@
 #include <array>
 #include <set>
 
+#include "common/base/text.h"
 #include "common/model/outcomes/outcome.h"
 #include "common/suite/plan_file.h"
 #include "evaluator/recorder/core/triton_launches.h"
@@ -96,9 +97,7 @@ bool StartsWithAuthorsFile(std::string_view line) {
 // failure inside, which names the same place.
 bool PointsAtText(std::string_view log) {
   while (!log.empty()) {
-    const size_t end = std::min(log.find('\n'), log.size());
-    const std::string_view line = log.substr(0, end);
-    log.remove_prefix(std::min(end + 1, log.size()));
+    const std::string_view line = TakeLine(log);
     if (StartsWithAuthorsFile(line) && line.find("error") != std::string_view::npos &&
         line.find("internal") == std::string_view::npos)
       return true;

@@ -1,13 +1,10 @@
 #include "evaluator/oracle/forked_pool.h"
 
-#include <poll.h>
 #include <sys/prctl.h>
-#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <chrono>
 #include <csignal>
@@ -15,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/descriptors.h"
 #include "common/base/unique_fd.h"
 
 namespace warpsmith {
@@ -72,11 +70,8 @@ class ForkedPool {
   };
 
   Status Fork(Child& child) {
-    std::array<int, 2> ends{};
-    if (::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0)
-      return SystemRefused("socketpair");
-    child.socket = UniqueFd(ends[0]);
-    const UniqueFd childs_end(ends[1]);
+    UniqueFd childs_end;
+    ASSIGN_OR_RETURN(std::tie(child.socket, childs_end), MakeSocketPair(SOCK_SEQPACKET));
     const pid_t pid = ::fork();
     if (pid < 0) return SystemRefused("fork");
     if (pid == 0) {

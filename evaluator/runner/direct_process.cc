@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <sys/socket.h>
 #include <sys/uio.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -18,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/descriptors.h"
 #include "common/runtime/install.h"
 #include "common/runtime/python_command.h"
 #include "devices/host/cpu_facts.h"
@@ -54,56 +54,32 @@ std::vector<std::string> DirectCommand(DeviceKind kind, int index, const std::st
   return command;
 }
 
-bool SendCommand(int socket, std::string_view command, std::span<const int> fds) {
-  std::string bytes(command);
-  iovec part{.iov_base = bytes.data(), .iov_len = bytes.size()};
-  msghdr message{};
-  message.msg_iov = &part;
-  message.msg_iovlen = 1;
-  std::vector<uint64_t> control;  // Its elements have the alignment of a header.
-  if (!fds.empty()) {
-    message.msg_controllen = CMSG_SPACE(fds.size_bytes());
-    control.resize(message.msg_controllen / sizeof(uint64_t));
-    message.msg_control = control.data();
-    cmsghdr* const header = CMSG_FIRSTHDR(&message);
-    header->cmsg_level = SOL_SOCKET;
-    header->cmsg_type = SCM_RIGHTS;
-    header->cmsg_len = CMSG_LEN(fds.size_bytes());
-    std::memcpy(CMSG_DATA(header), fds.data(), fds.size_bytes());
-  }
-  return ::sendmsg(socket, &message, MSG_NOSIGNAL | MSG_DONTWAIT) > 0;
-}
-
 }  // namespace
 
 Result<std::unique_ptr<DirectProcess>> DirectProcess::Start(DeviceKind kind, int index) {
   std::unique_ptr<DirectProcess> made(new DirectProcess);
   ASSIGN_OR_RETURN(made->folder_, TempDirectory::Make("warpsmith-direct-"));
   const std::string folder = made->folder();
-  std::array<int, 2> sockets{-1, -1}, output{-1, -1}, watch{-1, -1};
-  const bool opened =
-      ::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, sockets.data()) == 0 &&
-      ::pipe2(watch.data(), O_CLOEXEC) == 0;
-  const std::string log = folder + "/output.txt";
-  output = {::open(log.c_str(), O_RDONLY | O_CREAT | O_CLOEXEC, 0600),
-            ::open(log.c_str(), O_WRONLY | O_APPEND | O_CLOEXEC)};
-  made->socket_ = UniqueFd(sockets[0]);
-  made->output_ = UniqueFd(output[0]);
-  made->watched_ = UniqueFd(watch[1]);
   {
-    const UniqueFd their_socket(sockets[1]), their_output(output[1]), watching(watch[0]);
-    if (!opened || !their_output.valid())
+    ASSIGN_OR_RETURN(auto sockets, MakeSocketPair(SOCK_SEQPACKET));
+    ASSIGN_OR_RETURN(auto watch, MakePipe());
+    const std::string log = folder + "/output.txt";
+    made->socket_ = std::move(sockets.first);
+    made->output_ = UniqueFd(::open(log.c_str(), O_RDONLY | O_CREAT | O_CLOEXEC, 0600));
+    made->watched_ = std::move(watch.second);
+    const UniqueFd their_output(::open(log.c_str(), O_WRONLY | O_APPEND | O_CLOEXEC));
+    if (!their_output.valid())
       return Fail(ErrorCode::kExhausted, std::string("no descriptor: ") + std::strerror(errno));
     ASSIGN_OR_RETURN(made->process_,
                      Subprocess::Start({.argv = DirectCommand(kind, index, folder),
                                         .fds = {{STDOUT_FILENO, their_output.get()},
                                                 {STDERR_FILENO, their_output.get()},
-                                                {kDirectDescriptor, their_socket.get()}},
+                                                {kDirectDescriptor, sockets.second.get()}},
                                         .directory = folder}));
     ASSIGN_OR_RETURN(made->watcher_,
                      Subprocess::Start({.argv = {"/bin/sh", "-c", kWatcherScript, "watcher",
                                                  std::to_string(made->process_.pid()), folder},
-                                        .fds = {{kDirectDescriptor, watching.get()}},
+                                        .fds = {{kDirectDescriptor, watch.first.get()}},
                                         .stdout_path = "/dev/null"}));
   }
   const Result<std::string> first = made->ReceiveAndStop();
@@ -116,7 +92,7 @@ Result<DirectProcess::Answer> DirectProcess::Ask(std::string_view command,
                                                  std::span<const int> fds) {
   // The process may have found a way to resume itself.
   const double between_us = LaneClock(1, process_.pid()).Now() - cpu_us_at_stop_;
-  const bool sent = SendCommand(socket_.get(), command, fds);
+  const bool sent = SendWithDescriptors(socket_.get(), fds, MSG_DONTWAIT, command) > 0;
   const TimePoint began = std::chrono::steady_clock::now();
   process_.Signal(sent ? SIGCONT : SIGKILL);
   ASSIGN_OR_RETURN(std::string text, ReceiveAndStop());

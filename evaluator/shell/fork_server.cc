@@ -1,18 +1,15 @@
 #include "evaluator/shell/fork_server.h"
 
 #include <fmt/format.h>
-#include <poll.h>
-#include <sys/socket.h>
 
 #include <array>
-#include <cerrno>
 #include <chrono>
 #include <condition_variable>
 #include <cstdlib>
-#include <cstring>
 #include <future>
 #include <utility>
 
+#include "common/base/descriptors.h"
 #include "common/runtime/install.h"
 #include "common/runtime/python_command.h"
 #include "common/runtime/subprocess.h"
@@ -22,29 +19,6 @@ namespace {
 
 constexpr int kForkServerDescriptor = 3;
 constexpr Duration kForkServerStartLimit = std::chrono::minutes(2);
-
-Result<std::pair<UniqueFd, UniqueFd>> ConnectedSockets(int type) {
-  std::array<int, 2> ends{};
-  if (::socketpair(AF_UNIX, type | SOCK_CLOEXEC, 0, ends.data()) != 0)
-    return Fail(ErrorCode::kExhausted, std::string("socketpair: ") + std::strerror(errno));
-  return std::pair(UniqueFd(ends[0]), UniqueFd(ends[1]));
-}
-
-bool SendWithDescriptors(int socket, std::string packet, const std::array<int, 2>& descriptors) {
-  iovec bytes{.iov_base = packet.data(), .iov_len = packet.size()};
-  alignas(cmsghdr) std::array<char, CMSG_SPACE(sizeof descriptors)> control{};
-  msghdr message{};
-  message.msg_iov = &bytes;
-  message.msg_iovlen = 1;
-  message.msg_control = control.data();
-  message.msg_controllen = control.size();
-  cmsghdr* header = CMSG_FIRSTHDR(&message);
-  header->cmsg_level = SOL_SOCKET;
-  header->cmsg_type = SCM_RIGHTS;
-  header->cmsg_len = CMSG_LEN(sizeof descriptors);
-  std::memcpy(CMSG_DATA(header), descriptors.data(), sizeof descriptors);
-  return ::sendmsg(socket, &message, MSG_NOSIGNAL | MSG_DONTWAIT) > 0;
-}
 
 // A solution can read the environment, and the worker's own may hold keys.
 std::vector<std::string> ForkServerCommand() {
@@ -61,28 +35,21 @@ std::vector<std::string> ForkServerCommand() {
 }  // namespace
 
 std::optional<std::string> ReceivePacket(int socket, Duration limit) {
-  const TimePoint deadline = SystemClock().Now() + limit;
+  if (!WaitUntilReady(socket, POLLIN, limit)) return std::nullopt;
   std::array<char, 8192> packet{};
-  while (true) {
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - SystemClock().Now());
-    pollfd readable{.fd = socket, .events = POLLIN, .revents = 0};
-    const int ready = left.count() > 0 ? ::poll(&readable, 1, static_cast<int>(left.count())) : 0;
-    if (ready == 0) return std::nullopt;
-    const ssize_t size = ready > 0 ? ::recv(socket, packet.data(), packet.size(), 0) : -1;
-    if (size < 0 && errno == EINTR) continue;
-    return std::string(packet.data(), size > 0 ? static_cast<size_t>(size) : 0);
-  }
+  const ssize_t size = ::recv(socket, packet.data(), packet.size(), 0);
+  return std::string(packet.data(), size > 0 ? static_cast<size_t>(size) : 0);
 }
 
 Result<ForkedProcess> ForkServer::Fork(const std::filesystem::path& readable, bool triton) {
   const std::string packet = readable.string() + std::string(triton ? 1 : 0, '\0');
-  ASSIGN_OR_RETURN(auto data, ConnectedSockets(SOCK_STREAM));
-  ASSIGN_OR_RETURN(auto status, ConnectedSockets(SOCK_SEQPACKET));
+  ASSIGN_OR_RETURN(auto data, MakeSocketPair(SOCK_STREAM));
+  ASSIGN_OR_RETURN(auto status, MakeSocketPair(SOCK_SEQPACKET));
   const std::array<int, 2> theirs = {data.second.get(), status.second.get()};
   const std::lock_guard lock(mutex_);
-  if (!control_.valid() || !SendWithDescriptors(control_.get(), packet, theirs)) {
+  if (!control_.valid() || SendWithDescriptors(control_.get(), theirs, MSG_DONTWAIT, packet) <= 0) {
     RETURN_IF_ERROR(Start());
-    if (!SendWithDescriptors(control_.get(), packet, theirs))
+    if (SendWithDescriptors(control_.get(), theirs, MSG_DONTWAIT, packet) <= 0)
       return Fail(ErrorCode::kUnavailable,
                   "the Python fork server ended as soon as it had started");
   }
@@ -91,7 +58,7 @@ Result<ForkedProcess> ForkServer::Fork(const std::filesystem::path& readable, bo
 
 Status ForkServer::Start() {
   control_.Reset();
-  ASSIGN_OR_RETURN(auto control, ConnectedSockets(SOCK_SEQPACKET));
+  ASSIGN_OR_RETURN(auto control, MakeSocketPair(SOCK_SEQPACKET));
   SubprocessOptions options{.argv = ForkServerCommand(),
                             .fds = {{kForkServerDescriptor, control.second.get()}},
                             .stdout_path = "/dev/null",

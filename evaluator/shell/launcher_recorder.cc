@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 
+#include "common/base/descriptors.h"
 #include "common/base/unique_fd.h"
 #include "common/runtime/memory_file.h"
 #include "common/runtime/subprocess.h"
@@ -24,29 +25,14 @@ namespace {
 
 constexpr Duration kRecorderExitLimit = std::chrono::seconds(2);
 
-tl::unexpected<Error> SystemFailure(const char* call) {
-  return Fail(ErrorCode::kExhausted, std::string(call) + ": " + std::strerror(errno));
-}
-
 // Returns a sealed file in memory that holds `bytes`, positioned at its start.
 Result<UniqueFd> SealedMemoryFile(const char* name, std::string_view bytes, unsigned flags) {
   ASSIGN_OR_RETURN(UniqueFd file,
                    MakeMemoryFile(name, flags | MFD_CLOEXEC | MFD_ALLOW_SEALING, bytes.size()));
   RETURN_IF_ERROR(WriteMemoryFile(file.get(), bytes, 0));
   if (fcntl(file.get(), F_ADD_SEALS, F_SEAL_WRITE | F_SEAL_GROW | F_SEAL_SHRINK) != 0)
-    return SystemFailure("fcntl");
+    return Fail(ErrorCode::kExhausted, std::string("fcntl: ") + std::strerror(errno));
   return file;
-}
-
-struct PipeEnds {
-  UniqueFd read;
-  UniqueFd write;
-};
-
-Result<PipeEnds> OpenPipe(int flags) {
-  std::array<int, 2> ends{};
-  if (pipe2(ends.data(), O_CLOEXEC | flags) != 0) return SystemFailure("pipe2");
-  return PipeEnds{UniqueFd(ends[0]), UniqueFd(ends[1])};
 }
 
 // An error means that the candidate's code never ran.
@@ -55,28 +41,28 @@ Result<RecordResult> RunLauncher(const LauncherRecorder::Options& options,
   ASSIGN_OR_RETURN(const UniqueFd program,
                    SealedMemoryFile("launcher", host_code, kExecutableMemory));
   ASSIGN_OR_RETURN(const UniqueFd question, SealedMemoryFile("request", RequestLine(request), 0));
-  ASSIGN_OR_RETURN(PipeEnds answer, OpenPipe(0));
-  ASSIGN_OR_RETURN(PipeEnds failure, OpenPipe(O_NONBLOCK));
+  ASSIGN_OR_RETURN(auto answer, MakePipe());
+  ASSIGN_OR_RETURN(auto failure, MakePipe(O_NONBLOCK));
   const auto cpu = std::chrono::ceil<std::chrono::seconds>(options.limit / 2);
   const SubprocessOptions start{.argv = {options.program.string(), std::to_string(cpu.count())},
                                 .fds = {{kRecorderRequestFd, question.get()},
-                                        {kRecorderAnswerFd, answer.write.get()},
+                                        {kRecorderAnswerFd, answer.second.get()},
                                         {kRecorderProgramFd, program.get()},
-                                        {kRecorderFailureFd, failure.write.get()}},
+                                        {kRecorderFailureFd, failure.second.get()}},
                                 .stdout_path = "/dev/null",
                                 .stderr_path = "/dev/null",
                                 .cores = options.cores};
   ASSIGN_OR_RETURN(Subprocess child, Subprocess::Start(start));
-  answer.write.Reset();
-  failure.write.Reset();
+  answer.second.Reset();
+  failure.second.Reset();
 
-  auto line = ReadRecorderLine(answer.read.get(), options.limit);
+  auto line = ReadRecorderLine(answer.first.get(), options.limit);
   if (auto* outcome = std::get_if<Outcome>(&line)) return RecordResult(std::move(*outcome));
   if (!std::get<std::string>(line).empty()) return RecordingFromLine(std::get<std::string>(line));
 
   const ExitReport exit = child.Wait(kRecorderExitLimit).value_or(ExitReport{.signal = SIGKILL});
   std::array<char, 1024> reason{};
-  const ssize_t got = read(failure.read.get(), reason.data(), reason.size());
+  const ssize_t got = read(failure.first.get(), reason.data(), reason.size());
   if (got > 0)
     return Fail(ErrorCode::kUnavailable, std::string(reason.data(), static_cast<size_t>(got)));
   return RecordResult(RecorderDeath(exit));

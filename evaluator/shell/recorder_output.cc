@@ -1,7 +1,6 @@
 #include "evaluator/shell/recorder_output.h"
 
 #include <fmt/format.h>
-#include <poll.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -12,6 +11,7 @@
 #include <string_view>
 #include <utility>
 
+#include "common/base/descriptors.h"
 #include "evaluator/recorder/core/recording_format.h"
 
 namespace warpsmith {
@@ -21,13 +21,11 @@ std::variant<std::string, Outcome> ReadRecorderLine(int fd, Duration limit) {
   std::string line;
   std::array<char, 65536> buffer{};
   while (line.size() <= kMaxRecordingBytes) {
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - SystemClock().Now());
-    pollfd ready{.fd = fd, .events = POLLIN};
-    const int polled = left.count() > 0 ? poll(&ready, 1, static_cast<int>(left.count())) : 0;
-    if (polled == 0)
+    const Duration left = deadline - SystemClock().Now();
+    if (left <= Duration{} || !WaitUntilReady(fd, POLLIN, left))
       return ResourceError{fmt::format("the host code ran for more than {:g} s in one case",
                                        std::chrono::duration<double>(limit).count())};
-    const ssize_t got = polled > 0 ? read(fd, buffer.data(), buffer.size()) : -1;
+    const ssize_t got = read(fd, buffer.data(), buffer.size());
     if (got < 0 && (errno == EINTR || errno == EAGAIN)) continue;
     if (got <= 0) return std::string();
     const std::string_view chunk(buffer.data(), static_cast<size_t>(got));

@@ -1,6 +1,9 @@
 #include "gateway/core/reading.h"
 
 #include <algorithm>
+#include <charconv>
+
+#include "common/base/text.h"
 
 namespace warpsmith {
 namespace {
@@ -10,35 +13,24 @@ constexpr int kDeepest = 64;  // what is nested deeper is no request, and could 
 
 struct TooDeep {};
 
-int HexDigit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
-}
-
 }  // namespace
 
 std::string Decoded(std::string_view text) {
   std::string decoded;
   for (size_t i = 0; i < text.size(); ++i) {
-    const int high = text[i] == '%' && i + 2 < text.size() ? HexDigit(text[i + 1]) : -1;
-    const int low = high >= 0 ? HexDigit(text[i + 2]) : -1;
-    if (low >= 0) {
-      decoded += static_cast<char>(high * 16 + low);
-      i += 2;
-    } else {
-      decoded += text[i];
-    }
+    uint8_t byte = 0;
+    const char* const digits = &text[i] + 1;
+    const bool is_escape = text[i] == '%' && i + 2 < text.size() &&
+                           std::from_chars(digits, digits + 2, byte, 16).ptr == digits + 2;
+    decoded += is_escape ? static_cast<char>(byte) : text[i];
+    if (is_escape) i += 2;
   }
   return decoded;
 }
 
 std::map<std::string, std::string, std::less<>> ReadQuery(std::string_view text) {
   std::map<std::string, std::string, std::less<>> query;
-  while (!text.empty()) {
-    const std::string_view part = text.substr(0, text.find('&'));
-    text.remove_prefix(std::min(text.size(), part.size() + 1));
+  for (const std::string_view part : SplitAt(text, '&')) {
     const size_t equals = part.find('=');
     query[Decoded(part.substr(0, equals))] =
         equals == std::string_view::npos ? "" : Decoded(part.substr(equals + 1));

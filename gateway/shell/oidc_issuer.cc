@@ -12,6 +12,7 @@
 #include "common/runtime/files.h"
 #include "common/runtime/log.h"
 #include "common/runtime/pause.h"
+#include "common/serving/core/reply_json.h"
 
 namespace warpsmith {
 namespace {
@@ -33,11 +34,6 @@ Status CheckIssuerUrl(const std::string& url) {
     if (host.find('@') == std::string::npos && IsOfThisMachine("tcp://" + host)) return {};
   }
   return Fail(ErrorCode::kInvalidInput, "the OpenID Connect address " + url + " must use https://");
-}
-
-std::string TextMember(const Json& object, const char* name) {
-  const auto found = object.find(name);
-  return found != object.end() && found->is_string() ? found->get<std::string>() : "";
 }
 
 size_t AppendToDocument(char* bytes, size_t /*size*/, size_t count, void* document) {
@@ -99,18 +95,18 @@ Result<OidcIssuer::SigningKeys> OidcIssuer::FetchKeys() const {
     const std::string& issuer = settings_.expected.issuer;
     ASSIGN_OR_RETURN(const Json discovery, Fetch(issuer + (issuer.ends_with('/') ? "" : "/") +
                                                  ".well-known/openid-configuration"));
-    if (const std::string named = TextMember(discovery, "issuer"); named != issuer)
+    if (const std::string named = TextIn(discovery, "issuer"); named != issuer)
       return Fail(ErrorCode::kInvalidInput, "oidc_issuer must be `" + named + "`");
-    url = TextMember(discovery, "jwks_uri");
+    url = TextIn(discovery, "jwks_uri");
   }
   ASSIGN_OR_RETURN(const Json set, Fetch(url));
   SigningKeys keys;
   for (const Json& one : set.value("keys", Json::array())) {
-    const std::string type = TextMember(one, "kty");
-    if ((type != "RSA" && type != "EC") || TextMember(one, "use") == "enc") continue;
+    const std::string type = TextIn(one, "kty");
+    if ((type != "RSA" && type != "EC") || TextIn(one, "use") == "enc") continue;
     const std::string text = JsonLine(one);
     if (cjose_jwk_t* key = cjose_jwk_import(text.data(), text.size(), nullptr))
-      keys.push_back({TextMember(one, "kid"), {key, cjose_jwk_release}});
+      keys.push_back({TextIn(one, "kid"), {key, cjose_jwk_release}});
   }
   if (keys.empty()) return Fail(ErrorCode::kCorrupt, url + " lists no RSA or EC signing key");
   return keys;

@@ -5,8 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <array>
-
+#include "common/base/descriptors.h"
 #include "common/wire/json.h"
 #include "policy/agent/agent_command.h"
 
@@ -21,11 +20,8 @@ constexpr Duration kLauncherLimit = std::chrono::seconds(20);
 
 Status AgentProcess::Start(const AgentLaunch& launch) {
   ASSIGN_OR_RETURN(auto ends, FrameSocket::MakePair());
-  std::array<int, 2> pipe{};
-  if (pipe2(pipe.data(), O_CLOEXEC) != 0)
-    return Fail(ErrorCode::kExhausted, "no descriptor is left for an agent's output");
-  pipe_ = UniqueFd(pipe[0]);
-  const UniqueFd output(pipe[1]);
+  UniqueFd output;
+  ASSIGN_OR_RETURN(std::tie(pipe_, output), MakePipe());
   fcntl(pipe_.get(), F_SETFL, O_NONBLOCK);
   fchmod(output.get(), 0622);  // The agent may be another user, and may open /dev/stderr.
   // The worker's environment holds the models' keys, so the launcher starts without it.

@@ -1,13 +1,10 @@
 #include "worker/clockd/client.h"
 
-#include <poll.h>
-#include <sys/socket.h>
-
-#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
 
+#include "common/base/descriptors.h"
 #include "common/wire/codec.h"
 #include "worker/clockd/packets.h"
 
@@ -56,11 +53,9 @@ Result<GpusSeen> ClockdClient::Ask(const ToClockd& question, Duration timeout) {
       return Fail(ErrorCode::kInvalidInput,
                   refused != nullptr ? refused->why : "clockd is of another release");
     }
-    const auto left =
-        std::chrono::ceil<std::chrono::milliseconds>(deadline - SystemClock().Now()).count();
-    pollfd ready{socket_.get(), POLLIN, 0};
-    if (left <= 0) return over({ErrorCode::kTimeout, "clockd did not answer in time"});
-    ::poll(&ready, 1, static_cast<int>(std::min<int64_t>(left, 60'000)));
+    const Duration left = deadline - SystemClock().Now();
+    if (left <= Duration{} || !WaitUntilReady(socket_.get(), POLLIN, left))
+      return over({ErrorCode::kTimeout, "clockd did not answer in time"});
   }
 }
 

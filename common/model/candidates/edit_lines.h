@@ -5,6 +5,8 @@
 #include <string_view>
 #include <vector>
 
+#include "common/base/text.h"
+
 namespace warpsmith::edit_lines {
 
 // Each line keeps its line feed.
@@ -15,12 +17,6 @@ inline std::vector<std::string_view> Split(std::string_view text) {
     text.remove_prefix(lines.back().size());
   }
   return lines;
-}
-
-inline std::string_view Trim(std::string_view text) {
-  constexpr std::string_view kSpace = " \t\r\n";
-  text.remove_prefix(std::min(text.find_first_not_of(kSpace), text.size()));
-  return text.substr(0, text.find_last_not_of(kSpace) + 1);
 }
 
 inline std::string_view WithoutLineEnd(std::string_view text) {

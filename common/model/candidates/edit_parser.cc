@@ -15,8 +15,6 @@
 namespace warpsmith {
 namespace {
 
-using edit_lines::Trim;
-
 constexpr size_t kLeastMarkerLength = 5;  // Models miscount the seven characters.
 constexpr size_t kMaxEditsPerReply = 256;
 constexpr std::string_view kEditForm =

@@ -16,7 +16,6 @@ namespace warpsmith {
 namespace {
 
 using edit_lines::IndentOf;
-using edit_lines::Trim;
 using edit_lines::WithoutLineEnd;
 using SourceLines = std::span<const std::string_view>;
 
@@ -55,7 +54,8 @@ tl::unexpected<EditProblem> TextIsAmbiguous() {
 std::vector<size_t> MatchingLines(SourceLines lines, SourceLines wanted) {
   std::vector<size_t> matches;
   if (lines.size() * wanted.size() > kMaxLineComparisons) return matches;
-  for (const auto normalize : {WithoutLineEnd, Trim}) {
+  const auto trimmed = +[](std::string_view line) { return Trim(line); };
+  for (const auto normalize : {WithoutLineEnd, trimmed}) {
     for (size_t first = 0; first + wanted.size() <= lines.size(); ++first)
       if (std::ranges::equal(lines.subspan(first, wanted.size()), wanted, {}, normalize, normalize))
         matches.push_back(first);

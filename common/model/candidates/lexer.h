@@ -7,6 +7,8 @@
 #include <string_view>
 #include <vector>
 
+#include "common/base/text.h"
+
 namespace warpsmith {
 
 enum class TokenKind : uint8_t {
@@ -43,10 +45,6 @@ class TokenStore {
  private:
   std::deque<std::string> texts_;
 };
-
-inline bool IsWordCharacter(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_';
-}
 
 // Joins continued lines, drops comments and returns the tokens. It never fails: stray characters
 // and unterminated literals or comments become kInvalid tokens.

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/text.h"
 #include "common/model/candidates/candidate.h"
 #include "common/model/candidates/file_sections.h"
 
@@ -24,17 +25,7 @@ constexpr std::array<std::pair<std::string_view, std::string_view>, 4> kReasonin
 
 bool Contains(std::string_view text, std::string_view part) { return text.find(part) != kNowhere; }
 
-std::string_view Trimmed(std::string_view text) {
-  const size_t first = text.find_first_not_of(kBlanks);
-  return first == kNowhere ? "" : text.substr(first, text.find_last_not_of(kBlanks) + 1 - first);
-}
-
-// Removes the first line from `text` and returns it without its line feed.
-std::string_view TakeLine(std::string_view& text) {
-  const std::string_view line = text.substr(0, text.find('\n'));
-  text.remove_prefix(std::min(line.size() + 1, text.size()));
-  return line;
-}
+std::string_view Trimmed(std::string_view text) { return Trim(text, kBlanks); }
 
 // Returns where the comment that holds a plan begins.
 size_t FindPlanComment(std::string_view text) {

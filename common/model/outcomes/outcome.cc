@@ -6,6 +6,7 @@
 #include <cmath>
 #include <vector>
 
+#include "common/base/text.h"
 #include "common/model/outcomes/resized_cases.h"
 #include "common/model/outcomes/skipped_checks.h"
 
@@ -18,11 +19,6 @@ struct Overloaded : Ts... {
 };
 template <class... Ts>
 Overloaded(Ts...) -> Overloaded<Ts...>;
-
-std::string FirstLine(const std::string& text) {
-  const auto end = text.find('\n');
-  return end == std::string::npos ? text : text.substr(0, end);
-}
 
 // Formats the first mismatch with enough digits to show the difference.
 std::string MismatchText(const WrongOutputReport& report) {
@@ -66,7 +62,7 @@ std::string OutcomeLabel(const Outcome& outcome) {
       Overloaded{
           [&](const LaunchError& o) { return name + "(" + o.code + ")"; },
           [&](const Timeout& o) { return name + "(" + ToString(o.stage) + ")"; },
-          [&](const DeviceFault& o) { return name + "(" + FirstLine(o.code) + ")"; },
+          [&](const DeviceFault& o) { return name + "(" + std::string(FirstLine(o.code)) + ")"; },
           [&](const Violation& o) { return name + "(" + ToString(o.kind) + ")"; },
           [&](const Infrastructure& o) { return name + "(" + ToString(o.kind) + ")"; },
           [&](const auto&) { return name; },
@@ -79,7 +75,7 @@ std::string Describe(const Outcome& outcome) {
   return std::visit(
       Overloaded{
           [&](const Rejected& o) { return label + ": " + o.why; },
-          [&](const CompileError& o) { return label + ": " + FirstLine(o.log); },
+          [&](const CompileError& o) { return label + ": " + std::string(FirstLine(o.log)); },
           [&](const ResourceError& o) { return label + ": " + o.limit; },
           [&](const WrongOutput& o) { return label + ": " + DescribeWrong(o.report); },
           [&](const Nondeterministic& o) {

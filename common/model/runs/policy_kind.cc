@@ -8,6 +8,7 @@
 
 #include "common/base/check.h"
 #include "common/base/parse.h"
+#include "common/base/text.h"
 
 namespace warpsmith {
 namespace {
@@ -121,17 +122,6 @@ const PolicyKind& KindOf(const PolicySpec& policy) {
   return *kind;
 }
 
-// A list of names is kept with spaces between them.
-std::vector<std::string_view> Split(std::string_view names) {
-  std::vector<std::string_view> list;
-  while (!names.empty()) {
-    const size_t end = std::min(names.find(' '), names.size());
-    list.push_back(names.substr(0, end));
-    names.remove_prefix(std::min(end + 1, names.size()));
-  }
-  return list;
-}
-
 // What is wrong with a value; empty: nothing.
 std::string Fault(const PolicyKind& kind, std::string_view name, const std::string& value) {
   if (const auto* number = Find(kind.numbers, name)) {
@@ -145,7 +135,7 @@ std::string Fault(const PolicyKind& kind, std::string_view name, const std::stri
     return fmt::format("'{}' is not a number from {} to {}", value, real->least, real->most);
   }
   if (kind.calls_tools && name == "tools") {
-    for (const std::string_view tool : Split(value))
+    for (const std::string_view tool : SplitAt(value, ' '))
       if (Find<Tool>(kTools, tool) == nullptr) return fmt::format("there is no tool '{}'", tool);
     return "";
   }
@@ -207,7 +197,7 @@ std::string WordOf(const PolicySpec& policy, std::string_view name) {
 std::vector<const Tool*> ToolsOf(const PolicySpec& policy) {
   std::vector<const Tool*> tools;
   if (const std::string* given = Given(policy, "tools"))
-    for (const std::string_view name : Split(*given))
+    for (const std::string_view name : SplitAt(*given, ' '))
       if (const Tool* tool = Find<Tool>(kTools, name)) tools.push_back(tool);
   return tools;
 }

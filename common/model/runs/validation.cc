@@ -10,16 +10,13 @@
 #include <vector>
 
 #include "common/base/random.h"
+#include "common/base/text.h"
 #include "common/model/outcomes/baselines.h"
 #include "common/model/runs/policy_kind.h"
 #include "common/model/runs/run.h"
 
 namespace warpsmith {
 namespace {
-
-bool IsNameCharacter(char c) {
-  return std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '_';
-}
 
 // Returns whether a name between these texts is the target of an assignment that starts a line.
 bool IsAssignedName(std::string_view before, std::string_view after) {
@@ -39,8 +36,8 @@ std::string NormalizedReference(const Task& task) {
     size_t length = 1;
     if (rest[0] == '#') {
       length = std::min(rest.find('\n'), rest.size());
-    } else if (IsNameCharacter(rest[0])) {
-      length = static_cast<size_t>(std::ranges::find_if_not(rest, IsNameCharacter) - rest.begin());
+    } else if (IsWordCharacter(rest[0])) {
+      length = static_cast<size_t>(std::ranges::find_if_not(rest, IsWordCharacter) - rest.begin());
       const std::string_view name = rest.substr(0, length);
       if (IsAssignedName({task.reference.data(), rest.data()}, rest.substr(length)) &&
           std::ranges::count(parameters, name) == 0)

@@ -8,12 +8,10 @@
 #include <string_view>
 #include <utility>
 
+#include "common/base/text.h"
+
 namespace warpsmith {
 namespace {
-
-bool IsNameCharacter(char c) {
-  return std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '_';
-}
 
 std::string_view WithoutLeadingBlanks(std::string_view text) {
   return text.substr(std::min(text.find_first_not_of(" \t"), text.size()));
@@ -23,7 +21,7 @@ std::string_view WithoutLeadingBlanks(std::string_view text) {
 size_t NumberLength(std::string_view text) {
   size_t end = text.starts_with('-') ? 1 : 0;
   if (end == text.size() || std::isdigit(static_cast<unsigned char>(text[end])) == 0) return 0;
-  while (end < text.size() && (IsNameCharacter(text[end]) || text[end] == '.' ||
+  while (end < text.size() && (IsWordCharacter(text[end]) || text[end] == '.' ||
                                (text[end] == '-' && text[end - 1] == 'e')))
     ++end;
   return end;
@@ -31,8 +29,8 @@ size_t NumberLength(std::string_view text) {
 
 // Returns the value that the source gives to the name which lies from `at` to `end`.
 std::optional<std::string_view> DefinedNumber(std::string_view source, size_t at, size_t end) {
-  if ((at > 0 && IsNameCharacter(source[at - 1])) ||
-      (end < source.size() && IsNameCharacter(source[end])))
+  if ((at > 0 && IsWordCharacter(source[at - 1])) ||
+      (end < source.size() && IsWordCharacter(source[end])))
     return std::nullopt;
   const size_t line = source.rfind('\n', at) + 1;
   std::string_view before = source.substr(line, at - line);
@@ -79,7 +77,7 @@ Result<std::vector<SourceVariant>> SweepVariants(const std::string& source,
       return Fail(ErrorCode::kInvalidInput, fmt::format("--sweep {}: {}", sweep, why));
     };
     const std::string name = sweep.substr(0, sweep.find('='));
-    if (name.empty() || name == sweep || !std::ranges::all_of(name, IsNameCharacter))
+    if (name.empty() || name == sweep || !std::ranges::all_of(name, IsWordCharacter))
       return refuse("write NAME=VALUE,VALUE");
     std::vector<SourceVariant> product;
     for (const SourceVariant& variant : variants)

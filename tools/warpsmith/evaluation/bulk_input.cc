@@ -14,6 +14,7 @@
 #include "common/runtime/files.h"
 #include "common/serving/core/reply_json.h"
 #include "common/suite/solution_json.h"
+#include "common/suite/text_file.h"
 #include "common/wire/json.h"
 #include "tools/warpsmith/evaluation/answer_names.h"
 
@@ -43,7 +44,7 @@ std::string DescribeInvalidJson(const std::string& line) {
 }
 
 bool IsCandidateFile(const fs::path& path) {
-  return path.extension() == ".cu" || path.extension() == ".py";
+  return HasExtension(path, ".cu") || HasExtension(path, ".py");
 }
 
 }  // namespace
@@ -143,7 +144,7 @@ BulkItem BulkInput::ReadKernel(const fs::path& path, bool in_folder) {
     item.problem = text.error().message;
   if (!item.tasks.empty()) return item;
   item.tasks = {path.stem(), path.parent_path().filename()};
-  item.may_be_script = in_folder && path.extension() == ".py" &&
+  item.may_be_script = in_folder && HasExtension(path, ".py") &&
                        TopLevelEntry(item.candidate) != PythonEntry::kModelNew;
   return item;
 }

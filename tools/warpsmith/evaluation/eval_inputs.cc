@@ -70,13 +70,14 @@ fs::path FolderOf(const fs::path& path) {
 // A suite may be JSON too, but has no `axes`.
 bool IsDefinition(const std::string& path) {
   if (IsGpuModeProblem(path)) return true;
-  return path.ends_with(".json") && ParseServerJson(ReadFile(path).value_or("")).contains("axes");
+  return HasExtension(path, ".json") &&
+         ParseServerJson(ReadFile(path).value_or("")).contains("axes");
 }
 
 Result<EvalOptions> WithCandidatesInFiles(EvalOptions options) {
   std::error_code error;
   const bool folder = fs::is_directory(options.suite, error);
-  if (!folder && !options.suite.ends_with(".py") && !IsDefinition(options.suite)) {
+  if (!folder && !HasExtension(options.suite, ".py") && !IsDefinition(options.suite)) {
     if (options.task.empty() || options.files.empty())
       return Fail(ErrorCode::kInvalidInput,
                   fmt::format("{} is required; write SUITE TASK FILE, or PROBLEM.py SOLUTION.py",

@@ -258,13 +258,7 @@ std::string Explain(const JudgedCandidate& judged) {
   std::string text = fmt::format("{}\ntask {}, depth {}\n", Describe(evaluation.outcome),
                                  evaluation.task.value(), ToString(evaluation.depth));
   if (evaluation.failed_on) text += "it failed on: " + FailedOn(judged) + "\n";
-  if (evaluation.other_sizes) text += fmt::format("note: {}\n", kOtherSizesNote);
-  if (const std::string skipped = SkippedChecksNote(evaluation.device); !skipped.empty())
-    text += fmt::format("note: {}\n", skipped);
-  if (const std::string dropped = NanNote(evaluation.outcome); !dropped.empty())
-    text += fmt::format("note: {}\n", dropped);
-  if (const std::string resized = ResizedNote(evaluation.outcome); !resized.empty())
-    text += fmt::format("note: {}\n", resized);
+  text += ShowNotes(evaluation);
   if (const std::string library = LibraryText(evaluation); !library.empty()) text += library + "\n";
   text += Calls(judged.calls) + Stages(judged);
   const Outcome timed = WithTimingsAtAnySizes(evaluation.outcome);

@@ -54,7 +54,7 @@ Result<std::vector<ScoreProblem>> ProblemsInFolder(const fs::path& folder) {
     const std::string name = at->path().filename();
     if (name.starts_with('.') || name.starts_with("__"))
       at.disable_recursion_pending();
-    else if (name.ends_with(".py"))
+    else if (HasExtension(name, ".py"))
       problems.push_back(ProblemOfFile(at->path()));
   }
   if (error)
@@ -202,7 +202,7 @@ Result<FoundProblems> FindProblems(const ScoreOptions& options) {
   fs::path given = options.problems;
   // A suite may be JSON too.
   if (!fs::is_directory(given / "KernelBench" / "level1", error) && IsDataSet(given) &&
-      (given.extension() != ".json" ||
+      (!HasExtension(given, ".json") ||
        ParseServerJson(ReadFile(given).value_or("")).contains("axes"))) {
     ASSIGN_OR_RETURN(found.unpacked, UnpackDataSet(given));
     given = found.unpacked.path();
@@ -211,7 +211,7 @@ Result<FoundProblems> FindProblems(const ScoreOptions& options) {
   const bool is_clone = is_root || fs::is_directory(given / "level4", error);
   if (fs::is_directory(given, error)) {
     ASSIGN_OR_RETURN(all, ProblemsInFolder(is_root ? given / "KernelBench" : given));
-  } else if (given.extension() == ".py" && fs::exists(given, error)) {
+  } else if (HasExtension(given, ".py") && fs::exists(given, error)) {
     all = {ProblemOfFile(given)};
   } else {
     if (options.exact_sizes)

@@ -8,6 +8,7 @@
 #include "common/model/devices/worker_parts.h"
 #include "common/model/tensors/tolerance.h"
 #include "common/runtime/files.h"
+#include "common/suite/text_file.h"
 #include "common/wire/json.h"
 #include "evaluator/judgement/accepted_sizes.h"
 #include "tools/warpsmith/process/html_page.h"
@@ -31,7 +32,7 @@ std::string NameOfAnswers(const std::string& path) {
   if (!full.has_filename()) full = full.parent_path();
   // Other endings belong to the name, as in `qwen2.5-7b`.
   for (const char* extension : {".jsonl", ".json", ".cu", ".py"})
-    if (full.extension() == extension) return full.stem();
+    if (HasExtension(full, extension)) return full.stem();
   return full.filename();
 }
 

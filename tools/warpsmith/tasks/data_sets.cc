@@ -7,6 +7,7 @@
 
 #include "common/runtime/install.h"
 #include "common/runtime/run_to_end.h"
+#include "common/suite/text_file.h"
 #include "tools/warpsmith/process/programs.h"
 
 namespace warpsmith {
@@ -19,7 +20,7 @@ bool IsGpuModeProblem(const std::filesystem::path& folder) {
 
 bool IsDataSet(const std::string& given) {
   const auto matches = [](const char* pattern, const std::string& text) {
-    return fnmatch(pattern, text.c_str(), FNM_EXTMATCH) == 0;
+    return fnmatch(pattern, text.c_str(), FNM_EXTMATCH | FNM_CASEFOLD) == 0;
   };
   const std::filesystem::path path = given;
   std::error_code error;
@@ -37,7 +38,7 @@ bool IsDataSet(const std::string& given) {
         (name.ends_with("task.yml") && IsGpuModeProblem(at->path().parent_path())))
       return true;
     has_rows = has_rows || matches("*.@(jsonl|parquet)", name);
-    has_python = has_python || name.ends_with(".py");
+    has_python = has_python || HasExtension(name, ".py");
   }
   return has_rows && !has_python;
 }

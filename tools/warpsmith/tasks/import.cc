@@ -12,6 +12,7 @@
 #include "common/runtime/run_to_end.h"
 #include "common/suite/candidate_files.h"
 #include "common/suite/plan_file.h"
+#include "common/suite/text_file.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/process/programs.h"
 #include "tools/warpsmith/subcommand.h"
@@ -35,7 +36,7 @@ Result<int> RunImport(const ImportOptions& options) {
   ASSIGN_OR_RETURN(const auto python, PythonWithTorch());
   SubprocessOptions script;
   script.argv = {python, (ShareDirectory() / "python").string(), options.format};
-  const bool is_python = options.format != "kernelbench" && options.kernel.ends_with(".py");
+  const bool is_python = options.format != "kernelbench" && HasExtension(options.kernel, ".py");
   if (!options.kernel.empty() && !is_python) RETURN_IF_ERROR(CheckCandidate(options.kernel));
   if (is_python) {
     ASSIGN_OR_RETURN(const std::string source, ReadCandidate({options.kernel}));

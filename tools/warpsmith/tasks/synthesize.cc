@@ -7,6 +7,7 @@
 
 #include "common/runtime/files.h"
 #include "common/runtime/sha256.h"
+#include "common/suite/text_file.h"
 #include "common/wire/json.h"
 #include "tools/synthesis/synthesize.h"
 #include "tools/warpsmith/commands.h"
@@ -27,8 +28,8 @@ struct TaskGraph {
 // Problems that cannot be imported are listed, and have no graph to compare with.
 Result<Suite> LoadSuiteOrProblems(const std::string& given) {
   std::error_code error;
-  if (!given.ends_with(".py") && !std::filesystem::is_directory(given, error) &&
-      (given.ends_with(".json") || !IsDataSet(given)))
+  if (!HasExtension(given, ".py") && !std::filesystem::is_directory(given, error) &&
+      (HasExtension(given, ".json") || !IsDataSet(given)))
     return LoadNamedSuite(given);
   ASSIGN_OR_RETURN(const TempDirectory scratch, TempDirectory::Make("warpsmith-synthesize"));
   const std::filesystem::path file = scratch.path() / "problems.yaml";

@@ -182,13 +182,7 @@ std::string ShowEvaluation(const JudgedCandidate& judged) {
       DeviceName(evaluation.device), ToString(evaluation.depth),
       evaluation.host_code == HostCode::kDirect ? ", host code direct" : "");
   if (evaluation.failed_on) text += "failed on: " + TrialText(*evaluation.failed_on) + "\n";
-  if (evaluation.other_sizes) text += fmt::format("note: {}\n", kOtherSizesNote);
-  if (const std::string skipped = SkippedChecksNote(evaluation.device); !skipped.empty())
-    text += fmt::format("note: {}\n", skipped);
-  if (const std::string dropped = NanNote(evaluation.outcome); !dropped.empty())
-    text += fmt::format("note: {}\n", dropped);
-  if (const std::string resized = ResizedNote(evaluation.outcome); !resized.empty())
-    text += fmt::format("note: {}\n", resized);
+  text += ShowNotes(evaluation);
   const Outcome timed = WithTimingsAtAnySizes(evaluation.outcome);
   if (const auto* correct = std::get_if<Correct>(&timed); correct && !correct->measurements.empty())
     text += "\n" + ShowMeasurements(*correct) + OfACpu(evaluation, *correct);
@@ -397,6 +391,15 @@ std::string ShowLeaderboard(const Leaderboard& leaderboard, bool whole) {
   if (leaderboard.left_out > 0)
     text += fmt::format("and {} older boards: name a task to see its own\n", leaderboard.left_out);
   return Printable(std::move(text));
+}
+
+std::string ShowNotes(const Evaluation& evaluation) {
+  std::string text;
+  for (const std::string& note : {std::string(evaluation.other_sizes ? kOtherSizesNote : ""),
+                                  SkippedChecksNote(evaluation.device), NanNote(evaluation.outcome),
+                                  ResizedNote(evaluation.outcome)})
+    if (!note.empty()) text += fmt::format("note: {}\n", note);
+  return text;
 }
 
 }  // namespace warpsmith

@@ -55,4 +55,7 @@ std::string DeviceName(const DeviceFacts& device);
 // The exit status that an evaluation's outcome gives: see commands.h.
 int EvaluationStatus(const Outcome& outcome);
 
+// Returns a line for each caveat of the verdict.
+[[nodiscard]] std::string ShowNotes(const Evaluation& evaluation);
+
 }  // namespace warpsmith

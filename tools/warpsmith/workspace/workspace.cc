@@ -16,6 +16,7 @@
 #include "common/model/outcomes/outcome.h"
 #include "common/model/runs/run.h"
 #include "common/runtime/files.h"
+#include "common/suite/text_file.h"
 #include "policy/agent/workspace_template.h"
 #include "tools/warpsmith/evaluation/eval_inputs.h"
 #include "tools/warpsmith/evaluation/judging.h"
@@ -75,9 +76,9 @@ Result<WorkspaceProblem> LoadWorkspaceProblem(const WorkspaceOptions& options) {
   std::error_code error;
   const bool is_folder = std::filesystem::is_directory(given, error);
   const bool is_optimized = is_folder && std::filesystem::exists(given / "kernel.json", error);
-  const bool is_record = is_optimized || (given.extension() == ".json" && !IsDefinition(given));
+  const bool is_record = is_optimized || (HasExtension(given, ".json") && !IsDefinition(given));
   const bool is_suite =
-      !is_folder && !is_record && given.extension() != ".py" && given.extension() != ".json";
+      !is_folder && !is_record && !HasExtension(given, ".py") && !HasExtension(given, ".json");
   if (options.words.size() != (is_suite ? 2 : 1))
     return Fail(ErrorCode::kInvalidInput, "write SUITE TASK DIR, or PROBLEM DIR");
   if (is_record && (options.eval.exact_sizes || options.eval.tolerance ||
