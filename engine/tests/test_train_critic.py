@@ -1,6 +1,5 @@
 """The critic: its updates, and its life in checkpoints."""
 
-from collections.abc import Sequence
 from pathlib import Path
 
 import pytest
@@ -111,19 +110,6 @@ def test_weights_only_loads_drops_or_creates_the_critic(client: Client) -> None:
     assert not client.values(VALUES).any()
     adapter = "weights/base_model."
     assert_equal_bits(client.tensors(f"critic/{adapter}"), client.tensors(f"policy/{adapter}"))
-
-
-def test_prompts_with_shared_prefixes_train_like_whole_ones(client: Client) -> None:
-    whole = [[1, 2, 3], [1, 2, 3, 4, 5], [1, 2, 3, 4, 6, 7], [1, 2], [8], [8, 9]]
-    deltas = [(0, [1, 2, 3]), (3, [4, 5]), (4, [6, 7]), (2, []), (0, [8]), (1, [9])]
-
-    def train(prompts: Sequence[object]) -> tuple[bytes, list[float]]:
-        client.load(critic=True)
-        samples = [each | {"prompt": prompt} for each, prompt in zip(BATCH, prompts, strict=True)]
-        client.update(samples, values=[{"prompt": prompt, "target": 1} for prompt in prompts])
-        return content_of(client.save()), client.post("/values", prompts=prompts)["values"]
-
-    assert train([{"shared": shared, "ids": ids} for shared, ids in deltas]) == train(whole)
 
 
 def test_prompts_are_checked(client: Client) -> None:

@@ -74,20 +74,11 @@ class Worker:
 
     def load_adapter(self, path: str) -> "Future[Adapter]":
         """Returns the future adapter of a PEFT folder. It is freed with its last reference."""
-        future: Future[Adapter] = Future()
-        self._jobs.put(partial(self._read_adapter, path, future))
-        return future
+        return self._submit(partial(self._read_adapter, path))
 
     def context_length(self) -> Future[int]:
         """Returns the future length of the longest sequence. It loads the model."""
-        future: Future[int] = Future()
-
-        def job() -> None:
-            with _reporting_errors(future):
-                future.set_result(self._load().scheduler.runner.limits.context)
-
-        self._jobs.put(job)
-        return future
+        return self._submit(lambda: self._load().scheduler.runner.limits.context)
 
     def reload_weights(self, path: str) -> Future[None]:
         """Replaces the model's weights between two decode steps."""
@@ -101,13 +92,12 @@ class Worker:
         """Labels the tokens of all later decode steps."""
         return self._submit(partial(self._set_weight_version, version))
 
-    def _submit(self, work: Callable[[], None]) -> Future[None]:
-        future: Future[None] = Future()
+    def _submit(self, work: Callable[[], _T]) -> Future[_T]:
+        future: Future[_T] = Future()
 
         def job() -> None:
             with _reporting_errors(future):
-                work()
-                future.set_result(None)
+                future.set_result(work())
 
         self._jobs.put(job)
         return future
@@ -187,14 +177,11 @@ class Worker:
         if self._named_adapter is None or not self._has_own_weights:
             return None
         if self._own_adapter is None:
-            runner, path = self._load().scheduler.runner, str(self._named_adapter.folder())
-            self._own_adapter = self._on_device(partial(runner.load_adapter, path))
+            self._own_adapter = self._read_adapter(str(self._named_adapter.folder()))
         return self._own_adapter
 
-    def _read_adapter(self, path: str, future: "Future[Adapter]") -> None:
-        with _reporting_errors(future):
-            runner = self._load().scheduler.runner
-            future.set_result(self._on_device(partial(runner.load_adapter, path)))
+    def _read_adapter(self, path: str) -> "Adapter":
+        return self._on_device(partial(self._load().scheduler.runner.load_adapter, path))
 
     def _reload(self, path: str) -> None:
         runner = self._load().scheduler.runner

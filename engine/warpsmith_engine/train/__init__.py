@@ -16,8 +16,7 @@ or host fails.
 Rank 0 creates the Unix socket when all ranks are ready. It serves HTTP with JSON bodies, one
 request per connection and one at a time. Fields without a default are required, and unknown
 fields are ignored.
-`step` is the step count that the caller expects the engine to hold. A prompt in a request is a list
-of ids, or {shared, ids}: the first `shared` ids of the previous prompt in its list, then `ids`.
+`step` is the step count that the caller expects the engine to hold. A prompt is a list of ids.
 
 The learner sends the batch of /update, /log_probs and /values as a stream, with the Content-Type
 application/x-warpsmith-sequences. Such a body starts with the request's JSON on one line, where

@@ -24,7 +24,6 @@ WINDOW_ROWS = 1024
 _BLOCK_LINES = 8
 _MAX_LINE_BYTES = 64 << 20
 _PARQUET_BATCH_ROWS = 32
-_BOM = b"\xef\xbb\xbf"
 
 
 @dataclass(frozen=True)
@@ -73,9 +72,8 @@ class _LinesFile:
                         f"{self._path}:{number}: the line exceeds {_MAX_LINE_BYTES >> 20} MiB; "
                         "write one conversation per line"
                     )
-                text = line.removeprefix(_BOM)
-                if text and not text.isspace():
-                    yield offset, number, text
+                if line.decode("utf-8-sig", "replace").strip():
+                    yield offset, number, line
                 offset, number = offset + len(line), number + 1
 
 

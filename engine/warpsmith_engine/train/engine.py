@@ -28,13 +28,7 @@ from warpsmith_engine.train.loss import Loss
 from warpsmith_engine.train.micro_batches import by_reply
 from warpsmith_engine.train.network import release_memory
 from warpsmith_engine.train.passes import Passes
-from warpsmith_engine.train.protocol import (
-    Fields,
-    Load,
-    Settings,
-    parse_samples,
-    parse_value_samples,
-)
+from warpsmith_engine.train.protocol import Fields, Load, Sample, Settings
 from warpsmith_engine.train.state import State
 from warpsmith_engine.train.transport import Transport, sockets_note
 from warpsmith_engine.train.update import Update
@@ -239,13 +233,15 @@ def _is_stream(fields: Fields) -> bool:
 
 
 def _samples(fields: Fields, state: State, sampled: bool) -> Batch:
-    vocabulary, context_tokens = state.policy.head.vocabulary, state.request.context_tokens
-    return Batch.of_samples(parse_samples(fields, vocabulary, context_tokens, sampled))
+    limits = state.policy.head.vocabulary, state.request.context_tokens
+    return Batch.of_samples(
+        [Sample.parse(each, *limits, sampled) for each in fields.children("samples")]
+    )
 
 
 def _value_samples(prompts: list[tuple[Fields, str, float]], state: State) -> Batch:
-    vocabulary, context_tokens = state.policy.head.vocabulary, state.request.context_tokens
-    return Batch.of_samples(parse_value_samples(prompts, vocabulary, context_tokens))
+    limits = state.policy.head.vocabulary, state.request.context_tokens
+    return Batch.of_samples([Sample.of_critic(*each, *limits) for each in prompts])
 
 
 def _require_critic(state: State) -> None:

@@ -106,14 +106,17 @@ class Network(ABC):
         share, self._memory_share = self._memory_share, 0.0
         return share > 0
 
+    def discard_gradients(self) -> None:
+        for parameters in self.trainable.values():
+            for parameter in parameters.values():
+                parameter.grad = None
+
     def recover(self) -> None:
         """Makes the model usable after an interrupted pass, and keeps the `trainable` tensors.
 
         FSDP cannot resume after an exception, so a model on several ranks is loaded again.
         """
-        for parameters in self.trainable.values():
-            for parameter in parameters.values():
-                parameter.grad = None
+        self.discard_gradients()
         if self._group.size > 1:
             del self._model, self.head
         release_memory()

@@ -104,7 +104,7 @@ class Passes:
             if not too_long:
                 raise OutOfMemoryError(self.last_failure)
             self._max_sequence_tokens = self._longest_that_fits(kept, too_long, role, attempt)
-            _discard_gradients(network)
+            network.discard_gradients()
 
     def infer(self, network: Network, role: Role, sequences: list[TokenSequence]) -> Outputs:
         """Returns the critic's value before each reply, or the replies' log-probabilities."""
@@ -170,12 +170,6 @@ class Passes:
 
 def _with_outputs(sequences: Iterable[TokenSequence | None], role: Role) -> list[TokenSequence]:
     return [each for each in sequences if each and micro_batches.output_count(each, role)]
-
-
-def _discard_gradients(network: Network) -> None:
-    for parameters in network.trainable.values():
-        for parameter in parameters.values():
-            parameter.grad = None
 
 
 @torch.no_grad()

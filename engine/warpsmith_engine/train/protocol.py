@@ -3,12 +3,10 @@
 import json
 import re
 import sys
-from collections.abc import Iterable
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from warpsmith_engine.train.errors import BadRequestError
-from warpsmith_engine.train.prompt import Prompt
 
 _MISMATCH_BOUNDS = ("mismatch_min_ratio", "mismatch_max_ratio", "mismatch_min_token_ratio")
 
@@ -92,16 +90,6 @@ class Fields:
                 raise self.invalid(key, f"lists of {columns} non-negative 32-bit integers")
             rows.append(row)
         return rows
-
-    def prompt(self, key: str, vocabulary: int, previous: Prompt | None) -> Prompt:
-        """Reads a list of ids, or an object that continues a prefix of `previous`."""
-        if not isinstance(self._get(key), dict):
-            return Prompt(self.ids(key, vocabulary))
-        delta = self.child(key)
-        shared, available = delta.integer("shared"), len(previous or ())
-        if shared > available:
-            raise delta.invalid("shared", f"at most the previous prompt's length ({available})")
-        return Prompt(delta.ids("ids", vocabulary), previous, shared)
 
     def child(self, key: str) -> "Fields":
         return Fields(self._get(key), self._prefix + key)
@@ -251,7 +239,7 @@ class Settings:
 class Sample:
     """One generation of a JSON request. A sample of the critic has an empty reply."""
 
-    prompt: Prompt
+    prompt: list[int]
     reply: list[int]
     log_probs: list[float] = field(default_factory=list)
     advantage: float = 0.0
@@ -263,11 +251,9 @@ class Sample:
         return len(self.prompt) + len(self.reply)
 
     @staticmethod
-    def parse(
-        fields: Fields, vocabulary: int, context_tokens: int, sampled: bool, previous: Prompt | None
-    ) -> "Sample":
+    def parse(fields: Fields, vocabulary: int, context_tokens: int, sampled: bool) -> "Sample":
         """Reads `log_probs`, `advantage` and `fresh` only with `sampled`."""
-        prompt = fields.prompt("prompt", vocabulary, previous)
+        prompt = fields.ids("prompt", vocabulary)
         reply = fields.ids("reply", vocabulary)
         if not prompt:
             raise fields.invalid("prompt", "at least one id")
@@ -285,26 +271,12 @@ class Sample:
         advantage = fields.number("advantage", signed=True)
         return Sample(prompt, reply, log_probs, advantage, fields.flag("fresh"))
 
-
-def parse_samples(
-    fields: Fields, vocabulary: int, context_tokens: int, sampled: bool
-) -> list[Sample]:
-    """Reads the list `samples`."""
-    samples: list[Sample] = []
-    for each in fields.children("samples"):
-        previous = samples[-1].prompt if samples else None
-        samples.append(Sample.parse(each, vocabulary, context_tokens, sampled, previous))
-    return samples
-
-
-def parse_value_samples(
-    prompts: Iterable[tuple[Fields, str, float]], vocabulary: int, context_tokens: int
-) -> list[Sample]:
-    """Takes each prompt's object, its name in that object, and its target."""
-    samples: list[Sample] = []
-    for fields, key, target in prompts:
-        prompt = fields.prompt(key, vocabulary, samples[-1].prompt if samples else None)
+    @staticmethod
+    def of_critic(
+        fields: Fields, key: str, target: float, vocabulary: int, context_tokens: int
+    ) -> "Sample":
+        """Reads the prompt `key`."""
+        prompt = fields.ids(key, vocabulary)
         if not 0 < len(prompt) <= context_tokens:
             raise fields.invalid(key, f"between 1 and context_tokens ({context_tokens}) ids long")
-        samples.append(Sample(prompt, [], target=target))
-    return samples
+        return Sample(prompt, [], target=target)
