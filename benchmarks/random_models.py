@@ -2,12 +2,17 @@
 
 import argparse
 import platform
+import sys
+import tempfile
+from collections.abc import Callable
 from pathlib import Path
+from typing import TypeVar
 
 import torch
-from transformers import LlamaConfig, LlamaForCausalLM
+from transformers import LlamaConfig, LlamaForCausalLM, logging
 
 from warpsmith_engine.distill.tokenizer import build_tokenizer
+from warpsmith_engine.errors import InputError
 
 # Each size gives layers, hidden size, MLP size, heads, key-value heads and vocabulary. The sizes
 # 135m and 1b are those of SmolLM2 and Llama 3.2, and 0.5b and 7b are those of Qwen2.5.
@@ -19,6 +24,7 @@ SIZES = {
     "7b": (28, 3584, 18944, 28, 4, 152064),
 }
 LORA_RANK = 16
+T = TypeVar("T")
 
 
 def positive(text: str) -> int:
@@ -55,3 +61,15 @@ def device_name(device: torch.device) -> str:
         if line.startswith("model name"):
             return line.partition(":")[2].strip()
     return platform.machine()
+
+
+def in_scratch_folder(run: Callable[[argparse.Namespace, Path], T], args: argparse.Namespace) -> T:
+    """Calls `run` with a fixed seed, `args.threads` threads and a folder for its model."""
+    torch.set_num_threads(args.threads)
+    torch.manual_seed(0)
+    logging.disable_progress_bar()
+    with tempfile.TemporaryDirectory() as folder:
+        try:
+            return run(args, Path(folder))
+        except InputError as error:
+            sys.exit(str(error))

@@ -6,7 +6,6 @@ Each step stores its result in the output folder, and a later call continues aft
 import collections
 import dataclasses
 import json
-import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -16,6 +15,7 @@ from comparison import compare, correctness
 from experiment import model_entry
 from local_cluster import Cluster, local_cluster
 from saved_steps import once
+from transfer import synthesize
 
 from warpsmith_engine.distill.tasks import load_tasks, parse_families, select, write_suite
 from warpsmith_engine.errors import InputError
@@ -93,7 +93,8 @@ class Benchmark:
         method = {"device": self._device, **dataclasses.asdict(self._size)}
         if once(self._folder, "method", lambda: method) != method:
             raise InputError(f"{self._folder} holds a benchmark with other options")
-        self._synthesize()
+        flags = "--seed=1", f"--count={self._size.tasks}"
+        synthesize(self._program, self._folder / "tasks", self._device, *flags)
         sets = once(self._folder, "test_sets", self._write_test_sets)
         models = [model_entry("student")]
         with local_cluster(self._program, self._folder, models, self._device) as cluster:
@@ -123,13 +124,6 @@ class Benchmark:
 
     def _suites(self, split: str) -> list[Path]:
         return sorted((self._folder / "tasks").glob(f"{split}-*.yaml"))
-
-    def _synthesize(self) -> None:
-        if not (self._folder / "tasks").exists():
-            partial = self._folder / "tasks.partial"
-            shutil.rmtree(partial, ignore_errors=True)
-            self._call("synthesize", "--seed=1", f"--count={self._size.tasks}", f"--out={partial}")
-            partial.rename(self._folder / "tasks")
 
     def _write_test_sets(self) -> dict[str, dict[str, int]]:
         """Writes the selected tasks of each test set. The selection depends only on their tags."""

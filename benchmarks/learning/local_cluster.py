@@ -1,6 +1,7 @@
 """A local cluster that the learning benchmarks drive through the product's own commands."""
 
 import contextlib
+import os
 import re
 import statistics
 import subprocess
@@ -96,12 +97,12 @@ class Cluster:
 
 
 def local_cluster(
-    program: Path, folder: Path, models: Iterable[str], device: str
+    program: Path, folder: Path, models: Iterable[str], device: str, *flags: str
 ) -> contextlib.AbstractContextManager[Cluster]:
     """Runs `warpsmith up` in `folder` with these model list entries. It resumes earlier runs."""
     on_cpu = 'train_device = "cpu"\nserver_device = "cpu"\n' if device == "host" else ""
     (folder / "models.toml").write_text("".join(one + on_cpu for one in models), encoding="utf-8")
-    return cluster_in(program, folder, device)
+    return cluster_in(program, folder, device, *flags)
 
 
 @contextlib.contextmanager
@@ -114,6 +115,8 @@ def cluster_in(
     models: str | Path = "models.toml",
 ) -> Iterator[Cluster]:
     """Runs `warpsmith up` in `folder`, with the model list `models`."""
+    for name in ("WARPSMITH_COORDINATOR", "WARPSMITH_URL"):
+        os.environ.pop(name, None)  # Later commands must find this cluster.
     flags = (f"--device={device}", f"--models={models}", *flags)
     with cluster_up(program, folder, *flags, directory=directory) as up, Client(up.url) as client:
         yield Cluster(program, folder, client)

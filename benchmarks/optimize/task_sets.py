@@ -2,6 +2,7 @@
 
 import argparse
 import json
+import os
 import random
 import re
 import sys
@@ -34,7 +35,15 @@ def shard(text: str) -> slice:
     return slice(int(found[1]) - 1, None, int(found[2]))
 
 
-def add_shard_flag(parser: argparse.ArgumentParser) -> None:
+def add_selection_flags(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "--kernelbench",
+        type=Path,
+        default=os.environ.get("KERNELBENCH"),
+        metavar="DIR",
+        help="a clone of KernelBench (default: $KERNELBENCH)",
+    )
+    parser.add_argument("--tasks", type=int, help="take this many evenly spaced tasks of each set")
     purpose = "take every Nth task of each set, from the Ith on"
     parser.add_argument("--shard", type=shard, default="1/1", metavar="I/N", help=purpose)
 

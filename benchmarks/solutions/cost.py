@@ -2,13 +2,10 @@
 
 import argparse
 import contextlib
-import json
 import os
 import re
 import resource
 import statistics
-import subprocess
-import sys
 import tempfile
 import time
 from pathlib import Path
@@ -42,33 +39,14 @@ def _edited(source: str, number: int) -> str:
 
 def measure(options: argparse.Namespace, problem: Path, source: str) -> tuple[float, float]:
     """Returns the medians for a new solution and for an edit of its device code."""
-    with tempfile.TemporaryDirectory() as scratch:
-        watched = Path(scratch) / "solution.py"
-        watched.write_text(source)
-        command = [options.warpsmith, "eval", problem, watched, "--watch", "--json"]
-        command += [f"--device={options.device}", f"--depth={options.depth}"]
-        variables = os.environ | {"XDG_CACHE_HOME": f"{scratch}/cache"}
-        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=variables) as process:
-            assert process.stdout
-            lines = process.stdout
-
-            def seconds_at_verdict() -> float:
-                line = lines.readline()
-                if not line or "correct" not in json.loads(line)["outcome"]:
-                    sys.exit(f"a solution of {problem} is not correct: {line[:2000]}")
-                return _cpu_seconds(process.pid)
-
-            try:
-                totals = [seconds_at_verdict()]
-                for number in range(_REPETITIONS):
-                    # Renamed kernels miss the caches of compiled code and of recordings.
-                    new = source.replace("_kernel", f"_kernel{number}")
-                    for text in (new, _edited(new, number)):
-                        watched.with_name("next.py").write_text(text)
-                        watched.with_name("next.py").replace(watched)
-                        totals.append(seconds_at_verdict())
-            finally:
-                process.terminate()
+    with latency.watching(options, problem, source, f"--depth={options.depth}") as watch:
+        totals = [_cpu_seconds(watch.process.pid)]
+        for number in range(_REPETITIONS):
+            # Renamed kernels miss the caches of compiled code and of recordings.
+            new = source.replace("_kernel", f"_kernel{number}")
+            for text in (new, _edited(new, number)):
+                watch.evaluate(text)
+                totals.append(_cpu_seconds(watch.process.pid))
     costs = [after - before for before, after in zip(totals, totals[1:], strict=False)]
     return statistics.median(costs[::2]), statistics.median(costs[1::2])
 

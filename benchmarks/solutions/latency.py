@@ -6,6 +6,7 @@ and KernelBench's evaluator has finished its imports. Both compile the solution 
 """
 
 import argparse
+import contextlib
 import json
 import os
 import statistics
@@ -13,6 +14,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -34,34 +36,50 @@ class Seconds:
     warm: float
 
 
-def time_warpsmith(
-    options: argparse.Namespace, problem: Path, solution: Path, scratch: Path
-) -> Seconds:
-    watched, source = scratch / "solution.py", solution.read_text()
-    watched.write_text(source)
-    command = [options.warpsmith, "eval", problem, watched, "--device", options.device]
-    environment = os.environ | {"XDG_CACHE_HOME": str(scratch / "cache")}
-    began = time.monotonic()
-    with subprocess.Popen(
-        [*command, "--watch", "--json"], stdout=subprocess.PIPE, text=True, env=environment
-    ) as process:
+class Watch:
+    """A running `warpsmith eval --watch`, whose solution is replaced."""
 
-        def await_verdict() -> float:
-            assert process.stdout is not None
-            line = process.stdout.readline()
-            if not line or "correct" not in json.loads(line)["outcome"]:
-                sys.exit(f"Warpsmith did not find {solution} correct: {line[:2000]}")
-            return time.monotonic()
+    def __init__(self, process: "subprocess.Popen[str]", solution: Path) -> None:
+        self.process, self._solution = process, solution
 
-        try:
-            cold = await_verdict() - began
-            # Renamed kernels miss the caches of compiled code and of recordings.
-            (scratch / "next.py").write_text(source.replace("_kernel", "_renamed_kernel"))
-            began = time.monotonic()
-            (scratch / "next.py").replace(watched)
-            return Seconds(cold, await_verdict() - began)
-        finally:
-            process.terminate()
+    def await_verdict(self) -> None:
+        line = self.process.stdout.readline() if self.process.stdout else ""
+        if not line or "correct" not in json.loads(line)["outcome"]:
+            sys.exit(f"Warpsmith did not find the solution correct: {line[:2000]}")
+
+    def evaluate(self, source: str) -> None:
+        self._solution.with_name("next.py").write_text(source)
+        self._solution.with_name("next.py").replace(self._solution)
+        self.await_verdict()
+
+
+@contextlib.contextmanager
+def watching(
+    options: argparse.Namespace, problem: Path, source: str, *flags: str
+) -> Iterator[Watch]:
+    """Starts an evaluator with empty caches, and waits for its verdict on `source`."""
+    with tempfile.TemporaryDirectory() as scratch:
+        solution = Path(scratch, "solution.py")
+        solution.write_text(source)
+        command = [options.warpsmith, "eval", problem, solution, "--watch", "--json", *flags]
+        command.append(f"--device={options.device}")
+        variables = os.environ | {"XDG_CACHE_HOME": f"{scratch}/cache"}
+        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, env=variables) as process:
+            try:
+                watch = Watch(process, solution)
+                watch.await_verdict()
+                yield watch
+            finally:
+                process.terminate()
+
+
+def time_warpsmith(options: argparse.Namespace, problem: Path, solution: Path) -> Seconds:
+    source, began = solution.read_text(), time.monotonic()
+    with watching(options, problem, source) as watch:
+        first = time.monotonic()
+        # Renamed kernels miss the caches of compiled code and of recordings.
+        watch.evaluate(source.replace("_kernel", "_renamed_kernel"))
+        return Seconds(first - began, time.monotonic() - first)
 
 
 def time_kernelbench(
@@ -91,7 +109,7 @@ def run(options: argparse.Namespace) -> int:
     for name in options.only:
         files = CORPUS / "problems" / f"{PROBLEMS[name]}.py", CORPUS / "model_new" / f"{name}.py"
         with tempfile.TemporaryDirectory() as scratch:
-            ours = time_warpsmith(options, *files, Path(scratch))
+            ours = time_warpsmith(options, *files)
             theirs = time_kernelbench(options, *files, Path(scratch))
         pairs.append((ours, theirs))
         cells = (f"{value:.1f} s" for one in (ours, theirs) for value in (one.cold, one.warm))
