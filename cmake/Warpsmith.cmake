@@ -14,6 +14,8 @@
 # warpsmith_benchmark(NAME SRCS x_benchmark.cc ... DEPS ...)
 #   A google-benchmark program with a main of its own or benchmark's. Its test, benchmark.<NAME>, runs
 #   everything in it once and looks at no time: a benchmark CHECKs what it measures.
+# warpsmith_python_test(NAME ARGUMENT ... PROPERTIES key value ...)
+#   A ctest test that runs the project's Python with the arguments.
 # Targets: programs; default_tests; benchmarks; sanitize_{parser,address,service,thread}_tests.
 include(GoogleTest)
 include(PrecompiledHeaders)
@@ -220,4 +222,10 @@ function(warpsmith_benchmark name)
   warpsmith_compile_as(${name} program)
   add_test(NAME benchmark.${name} COMMAND ${name} --benchmark_min_time=0.001)
   set_tests_properties(benchmark.${name} PROPERTIES TIMEOUT 600 LABELS "benchmark,full")
+endfunction()
+
+function(warpsmith_python_test name)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" PROPERTIES)
+  add_test(NAME ${name} COMMAND ${WARPSMITH_VENV}/bin/python3 -B ${arg_UNPARSED_ARGUMENTS})
+  set_tests_properties(${name} PROPERTIES ${arg_PROPERTIES})
 endfunction()

@@ -3,62 +3,31 @@
 set(environment WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith> PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}/src
   PYTHONDONTWRITEBYTECODE=1 XDG_CACHE_HOME=${PROJECT_BINARY_DIR}/cache TORCHINDUCTOR_VEC_ISA_OK=1)
 
+set(tests ${CMAKE_CURRENT_SOURCE_DIR}/tests)
+function(package_test name label timeout)
+  warpsmith_python_test(Python.${name} -m pytest ${ARGN}
+    PROPERTIES LABELS ${label} TIMEOUT ${timeout} ENVIRONMENT "${environment}")
+endfunction()
+
+set(data_sets ${tests}/test_definition_solutions.py ${tests}/test_problem_sets.py)
+set(importers ${tests}/test_importers.py ${tests}/test_tensor_types.py)
+set(ignored ${data_sets} ${importers} ${tests}/full ${tests}/test_optimize.py ${tests}/test_random_modules.py
+  ${tests}/test_searched_modules.py)
+list(TRANSFORM ignored PREPEND --ignore=)
 # The package against real programs: gateway, coordinator, a worker with the simulated device.
-add_test(NAME Python.ClientAndAdapters
-  COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests
-          --ignore ${CMAKE_CURRENT_SOURCE_DIR}/tests/full
-          --ignore ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_importers.py
-          --ignore ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_definition_solutions.py
-          --ignore ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_optimize.py
-          --ignore ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_problem_sets.py
-          --ignore ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_random_modules.py
-          --ignore ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_searched_modules.py
-          --ignore ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_tensor_types.py)
-add_test(NAME Python.OptimizeInItsDefaultMode
-  COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_optimize.py)
-add_test(NAME Python.Importers
-  COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_importers.py
-          ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_tensor_types.py)
-add_test(NAME Python.ImportsAModuleAndADefinition
-  COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_importers.py
-          -k "task_from_names_dims or workloads_become or a_refusal_names or a_tolerance_keeps")
-set_tests_properties(Python.ClientAndAdapters Python.ImportsAModuleAndADefinition Python.OptimizeInItsDefaultMode
-  PROPERTIES LABELS integration)
+package_test(ClientAndAdapters integration 900 ${tests} ${ignored})
+package_test(OptimizeInItsDefaultMode integration 900 ${tests}/test_optimize.py)
 set_tests_properties(Python.ClientAndAdapters Python.OptimizeInItsDefaultMode PROPERTIES COST 160)
-set_tests_properties(Python.Importers PROPERTIES LABELS full)
-set_tests_properties(Python.ClientAndAdapters Python.ImportsAModuleAndADefinition Python.Importers
-  Python.OptimizeInItsDefaultMode PROPERTIES
-  TIMEOUT 900
-  ENVIRONMENT "${environment}")
-set(data_sets ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_definition_solutions.py
-  ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_problem_sets.py)
-add_test(NAME Python.DataSetsAndTheirSolutions COMMAND ${data_sets} -k "not test_full_")
-add_test(NAME Python.DataSetsInEveryCommandAndBinding COMMAND ${data_sets} -k test_full_)
-set_tests_properties(Python.DataSetsAndTheirSolutions Python.DataSetsInEveryCommandAndBinding PROPERTIES
-  LABELS integration TIMEOUT 1800
-  ENVIRONMENT "${environment}")
-set_tests_properties(Python.DataSetsInEveryCommandAndBinding PROPERTIES LABELS full)
-add_test(NAME Python.Optimize
-  COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/full
-          -k "not test_backend_ and not test_declared_releases")
-add_test(NAME Python.Backend
-  COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/full
-          -k "test_backend_ or test_declared_releases")
-set_tests_properties(Python.Optimize Python.Backend PROPERTIES
-  LABELS full TIMEOUT 4800
-  ENVIRONMENT "${environment}")
-add_test(NAME Python.RandomModules.Few
-  COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_random_modules.py -k few)
-add_test(NAME Python.RandomModules.ThreeHundred
-  COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_random_modules.py -k "not few")
-add_test(NAME Python.RandomModules.AHundredWithSearching
-  COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest ${CMAKE_CURRENT_SOURCE_DIR}/tests/test_searched_modules.py)
-set_tests_properties(Python.RandomModules.Few PROPERTIES LABELS integration TIMEOUT 900)
-set_tests_properties(Python.RandomModules.ThreeHundred Python.RandomModules.AHundredWithSearching PROPERTIES
-  LABELS full TIMEOUT 18000)
-set_tests_properties(Python.RandomModules.Few Python.RandomModules.ThreeHundred
-  Python.RandomModules.AHundredWithSearching PROPERTIES
-  ENVIRONMENT "${environment}")
+package_test(Importers full 900 ${importers})
+package_test(ImportsAModuleAndADefinition integration 900 ${tests}/test_importers.py
+  -k "task_from_names_dims or workloads_become or a_refusal_names or a_tolerance_keeps")
+package_test(DataSetsAndTheirSolutions integration 1800 ${data_sets} -k "not test_full_")
+package_test(DataSetsInEveryCommandAndBinding full 1800 ${data_sets} -k test_full_)
+package_test(Optimize full 4800 ${tests}/full -k "not test_backend_ and not test_declared_releases")
+package_test(Backend full 4800 ${tests}/full -k "test_backend_ or test_declared_releases")
+package_test(RandomModules.Few integration 900 ${tests}/test_random_modules.py -k few)
+package_test(RandomModules.ThreeHundred full 18000 ${tests}/test_random_modules.py -k "not few")
+package_test(RandomModules.AHundredWithSearching full 18000 ${tests}/test_searched_modules.py)
 add_test(NAME Python.Types
   COMMAND ${WARPSMITH_VENV}/bin/python3 -m mypy
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
