@@ -177,7 +177,7 @@ def test_follows_a_run_until_it_ends(tmp_path, monkeypatch):
         run.grow(20, "correct", 1.0)
         run.status["state"] = "complete" if len(run.steps) == 2 else "running"
 
-    monkeypatch.setattr(tensorboard, "Client", lambda: run)
+    monkeypatch.setattr("warpsmith.run_metrics.Client", lambda: run)
     monkeypatch.setattr(tensorboard.time, "sleep", advance)
     assert command(monkeypatch, tmp_path, "--follow", 7) == 0
     assert read(tmp_path / "7-a_b")["evaluations/reward"] == [(32, 1.0), (40, 1.0)]

@@ -10,11 +10,10 @@ import pathlib
 import random
 import time
 import uuid
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from warpsmith.errors import Refused, Unavailable, WarpsmithError
-from warpsmith.importer.python_references import lowered_suite
 from warpsmith.importer.source_file import read_source
 from warpsmith.models import Evaluation
 
@@ -57,17 +56,17 @@ class Lines:
         return whole
 
 
+def encoded(body: Mapping[str, Any]) -> bytes:
+    return json.dumps(body, ensure_ascii=False).encode(errors="replace")
+
+
 class Judging:
     """`patience_s`: how long to wait for a gateway that does not answer."""
 
     path = "/v1/evaluations"
 
-    def __init__(self, task: str, candidates: list[str], *, first: int, suite: SuiteText | None,
-                 patience_s: float, options: dict[str, Any]) -> None:
-        body: dict[str, Any] = {"task": task, "candidates": candidates, **options}
-        if suite is not None:
-            body["suite"] = lowered_suite(text_of(suite))
-        self.body = json.dumps(body, ensure_ascii=False).encode(errors="replace")
+    def __init__(self, request: Mapping[str, Any], first: int, patience_s: float) -> None:
+        self.body = encoded(request)
         self.headers = {"Content-Type": "application/json", "Accept": "text/event-stream",
                         "Idempotency-Key": uuid.uuid4().hex}
         self.ended = False

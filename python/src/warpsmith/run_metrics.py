@@ -1,9 +1,10 @@
 """Reads the curves of runs from a gateway, for the exporters to TensorBoard and W&B."""
 
+import abc
+import contextlib
 import sys
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager
 from typing import Any
 
 from warpsmith.client import Client
@@ -14,30 +15,11 @@ _WINDOW = 32
 _POLL_S = 5
 _ENDED = ("complete", "cancelled", "failed")
 EVALUATION_REWARD = "evaluations/reward"
-# These are the names of a validation round's curves, and the members of its `estimates`.
-_ESTIMATED_CURVES = {
-    "reward": "mean_reward",
-    "correct_rate": "correct_rate",
-    "fast_p": "fast_p",
-    "speedup": "speedup",
-    "fast_p_compile": "fast_p_compile",
-    "speedup_compile": "speedup_compile",
-    "speedup_faster": "speedup_faster",
-    "gain": "gain",
-    "episode_reward": "episode_reward",
-    "episode_correct_rate": "episode_correct_rate",
-    "episode_fast_p": "episode_fast_p",
-    "episode_speedup": "episode_speedup",
-    "episode_fast_p_compile": "episode_fast_p_compile",
-    "episode_speedup_compile": "episode_speedup_compile",
-}
 
 Scalar = tuple[str, int, float]
 """A tag, a step and a value. The steps of `evaluations/*` count evaluations."""
 Point = tuple[str, int, float | str]
 """A scalar, or the same with a text as its value."""
-Export = Callable[[Sequence[int]], bool]
-"""It has the contract of `RunCurves.export`."""
 
 
 def has_ended(status: Mapping[str, Any]) -> bool:
@@ -81,9 +63,10 @@ def _validation_points(history: Mapping[str, Any]) -> Iterator[Scalar]:
             yield "validation/fast_p", step, scores["fast_p"]
         if scores["timed_evaluations"] > 0:
             yield "validation/speedup", step, scores["speedup"]
-        estimates = scores.get("estimates") or {}
-        for name, member in _ESTIMATED_CURVES.items():
-            figure = estimates.get(member) or {}
+        for member, figure in (scores.get("estimates") or {}).items():
+            if not isinstance(figure, dict):
+                continue
+            name = member.removeprefix("mean_")
             # The curves above have the other values, also for the rounds of release 0.4.
             if member not in scores and figure.get("value") is not None:
                 yield f"validation/{name}", step, figure["value"]
@@ -111,20 +94,22 @@ def _evaluation_points(page: Mapping[str, Any]) -> Iterator[Scalar]:
             yield EVALUATION_REWARD, count, scores.reward
 
 
-class RunCurves:
-    """Passes the points of runs to a writer, which drops those that it already has.
+class RunCurves(abc.ABC):
+    """Passes the points of runs to a subclass, which drops those that it already has."""
 
-    Both functions take a run's history. `begin` returns the number of evaluations written so far.
-    """
-
-    def __init__(
-        self,
-        client: Client,
-        begin: Callable[[Mapping[str, Any]], int],
-        write: Callable[[Mapping[str, Any], Sequence[Point]], None],
-    ) -> None:
-        self._client, self._begin, self._write = client, begin, write
+    def __init__(self, client: Client) -> None:
+        self._client = client
         self._ended: set[int] = set()
+
+    @abc.abstractmethod
+    def _begin(self, history: Mapping[str, Any]) -> int:
+        """Returns the number of the run's evaluations that have been written."""
+
+    @abc.abstractmethod
+    def _write(self, history: Mapping[str, Any], points: Sequence[Point]) -> None: ...
+
+    def close(self) -> None:  # noqa: B027
+        """Releases what the subclass holds open."""
 
     def export(self, runs: Sequence[int]) -> bool:
         """Exports `runs`, or all runs if it is empty. Returns whether all of them have ended."""
@@ -150,20 +135,16 @@ class RunCurves:
 
 
 def export_command(
-    program: str,
-    open_exporter: Callable[[], AbstractContextManager[Export]],
-    runs: Sequence[int],
-    *,
-    follow: bool,
+    program: str, make: Callable[[Client], RunCurves], runs: Sequence[int], *, follow: bool
 ) -> int:
     """Exports the runs once, or with `follow` until they have ended. Returns the exit status."""
     try:
-        with open_exporter() as export:
-            finished = export(runs) and runs
+        with Client() as client, contextlib.closing(make(client)) as curves:
+            finished = curves.export(runs) and runs
             while follow and not finished:
                 time.sleep(_POLL_S)
                 try:
-                    finished = export(runs) and runs
+                    finished = curves.export(runs) and runs
                 except Unavailable as error:
                     print(f"{program}: {error}; retrying", file=sys.stderr)
     except (WarpsmithError, OSError) as error:

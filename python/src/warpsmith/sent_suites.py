@@ -6,7 +6,6 @@ import contextlib
 import dataclasses
 import functools
 import hashlib
-import json
 import math
 import pathlib
 import stat
@@ -18,7 +17,7 @@ import httpx
 
 from warpsmith.errors import Refused
 from warpsmith.importer.python_references import lowered_suite
-from warpsmith.judging import Judging, SuiteText, text_of
+from warpsmith.judging import Judging, SuiteText, encoded, text_of
 
 # A file that changed this recently may change again without getting another timestamp.
 _SETTLED_NS = 2_000_000_000
@@ -78,15 +77,11 @@ def lacks_digest(error: Refused) -> bool:
     )
 
 
-def _encode(body: Mapping[str, Any]) -> bytes:
-    return json.dumps(body, ensure_ascii=False).encode(errors="replace")
-
-
 def problem_of(task: TaskName) -> str | None:
     """Returns the source if `task` is a KernelBench problem's path or text, and None for an id."""
     if isinstance(task, str) and ("\n" in task or "\r" in task):
         return task
-    return None if isinstance(task, str) and not task.endswith(".py") else text_of(task)
+    return None if isinstance(task, str) and not task.lower().endswith(".py") else text_of(task)
 
 
 class DigestJudging(Judging):
@@ -100,12 +95,11 @@ class DigestJudging(Judging):
         if problem is not None:
             task, arguments["options"] = "", arguments["options"] | {"problem": problem}
         self._suite = None if suite is None else sent_suite(suite)
-        self._request = {"task": task, "candidates": candidates, **arguments["options"]}
+        self._request = {"task": str(task), "candidates": candidates, **arguments["options"]}
         self._began = time.monotonic()
         self._uploaded = False
-        if self._suite:
-            arguments["options"] = arguments["options"] | {"suite_digest": self._suite.digest}
-        super().__init__(str(task), candidates, suite=None, **arguments)
+        named = {"suite_digest": self._suite.digest} if self._suite else {}
+        super().__init__(self._request | named, arguments["first"], arguments["patience_s"])
 
     def refused(self, error: Refused) -> bool:
         """Raises the error unless the gateway only lacks the suite.
@@ -119,7 +113,7 @@ class DigestJudging(Judging):
             self._uploaded = True
             return True
         # The upload failed or reached another replica.
-        self.body = _encode(self._request | {"suite": self._suite.text})
+        self.body = encoded(self._request | {"suite": self._suite.text})
         self._suite = None
         return False
 
@@ -134,5 +128,5 @@ class DigestJudging(Judging):
             yield None
             return
         with contextlib.suppress(httpx.TransportError):
-            yield _encode({"suite": self._suite.text, "task": self._request["task"]})
+            yield encoded({"suite": self._suite.text, "task": self._request["task"]})
             uploads[self._suite.digest] = time.monotonic()

@@ -11,7 +11,7 @@ points.
 """
 
 import argparse
-import contextlib
+import functools
 import importlib.util
 import json
 import re
@@ -19,13 +19,13 @@ import struct
 import sys
 import textwrap
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 from warpsmith import run_metrics
 from warpsmith.client import Client
-from warpsmith.run_metrics import EVALUATION_REWARD, Export, RunCurves, export_command
+from warpsmith.run_metrics import EVALUATION_REWARD, RunCurves, export_command
 
 # A TFRecord is the data's length, that length's checksum, the data and the data's checksum.
 _LENGTH, _CHECKSUM = struct.Struct("<Q"), struct.Struct("<I")
@@ -86,17 +86,13 @@ def _record(**fields: object) -> bytes:
     return b"".join(part + _CHECKSUM.pack(masked_crc32c(part)) for part in parts)
 
 
-class Exporter:
+class Exporter(RunCurves):
     """Copies new points of runs to `logdir`."""
 
     def __init__(self, client: Client, logdir: Path) -> None:
-        self._curves = RunCurves(client, self._begin, self._write)
+        super().__init__(client)
         self._logdir = logdir
         self._files: dict[int, EventFile] = {}
-
-    def export(self, runs: Sequence[int]) -> bool:
-        """Exports `runs`, or all runs if it is empty. Returns whether all of them have ended."""
-        return self._curves.export(runs)
 
     def _begin(self, history: Mapping[str, Any]) -> int:
         status = history["status"]
@@ -140,13 +136,8 @@ def main() -> int:
         problem = "tensorboardX is missing; install it with `pip install tensorboardX`"
         print(f"warpsmith.tensorboard: {problem}", file=sys.stderr)
         return 2
-
-    @contextlib.contextmanager
-    def open_exporter() -> Iterator[Export]:
-        with Client() as client:
-            yield Exporter(client, given.logdir).export
-
-    return export_command("warpsmith.tensorboard", open_exporter, given.runs, follow=given.follow)
+    make = functools.partial(Exporter, logdir=given.logdir)
+    return export_command("warpsmith.tensorboard", make, given.runs, follow=given.follow)
 
 
 if __name__ == "__main__":

@@ -8,18 +8,18 @@ same --directory adds only new points to the same W&B run.
 """
 
 import argparse
-import contextlib
+import functools
 import importlib.util
 import json
 import os
 import sys
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 from warpsmith.client import Client
 from warpsmith.errors import WarpsmithError
-from warpsmith.run_metrics import Export, Point, RunCurves, export_command, has_ended
+from warpsmith.run_metrics import Point, RunCurves, export_command, has_ended
 
 # Each section has its own x-axis, because W&B's step may only increase.
 _AXES = {
@@ -44,17 +44,13 @@ def _run_id(status: Mapping[str, Any]) -> str:
     return f"warpsmith-{status['started_at_ms']}-{status['run']}"
 
 
-class WandbExporter:
+class WandbExporter(RunCurves):
     """Logs new points of runs to a project. It must be closed."""
 
     def __init__(self, client: Client, project: str, directory: Path) -> None:
-        self._curves = RunCurves(client, self._begin, self._write)
+        super().__init__(client)
         self._project, self._directory = project, directory
         self._open_runs: dict[str, Any] = {}
-
-    def export(self, runs: Sequence[int]) -> bool:
-        """Exports `runs`, or all runs if it is empty. Returns whether all of them have ended."""
-        return self._curves.export(runs)
 
     def close(self) -> None:
         while self._open_runs:
@@ -150,15 +146,8 @@ def main() -> int:
     if importlib.util.find_spec("wandb") is None:
         print("warpsmith.wandb: wandb is missing; run `pip install wandb`", file=sys.stderr)
         return 2
-
-    @contextlib.contextmanager
-    def open_exporter() -> Iterator[Export]:
-        with Client() as client:
-            exporter = WandbExporter(client, given.project, given.directory)
-            with contextlib.closing(exporter):
-                yield exporter.export
-
-    return export_command("warpsmith.wandb", open_exporter, given.runs, follow=given.follow)
+    make = functools.partial(WandbExporter, project=given.project, directory=given.directory)
+    return export_command("warpsmith.wandb", make, given.runs, follow=given.follow)
 
 
 if __name__ == "__main__":

@@ -42,13 +42,15 @@ def is_data_set(text: str) -> bool:
     """Returns False for Python problems and their folders. `IsDataSet` in C++ follows this rule."""
     path = pathlib.Path(text)
     if not path.exists():
-        is_file_name = path.suffix in (".py", ".yaml", ".yml", ".json", *_ROW_FILES)
+        is_file_name = path.suffix.lower() in (".py", ".yaml", ".yml", ".json", *_ROW_FILES)
         return bool(_HUB_NAME.fullmatch(text)) and not is_file_name and not path.parent.exists()
     if not path.is_dir():
-        return path.suffix in (".json", *_ROW_FILES)
+        return path.suffix.lower() in (".json", *_ROW_FILES)
     if gpu_mode.problems_in(path):
         return True
-    return bool(_definition_files(path)) or (not any(path.rglob("*.py")) and bool(_row_files(path)))
+    return bool(_definition_files(path)) or (
+        not any(path.rglob("*.[pP][yY]")) and bool(_row_files(path))
+    )
 
 
 def unpack(text: str, out: pathlib.Path) -> Iterator[tuple[pathlib.Path, Entry]]:
@@ -73,7 +75,9 @@ def _entries(text: str) -> Iterator[Entry]:
     if path.is_dir() and (folders := gpu_mode.problems_in(path)):
         yield from map(_gpu_mode_problem, folders)
         return
-    definitions = _definition_files(path) if path.is_dir() else [path] * (path.suffix == ".json")
+    definitions = (
+        _definition_files(path) if path.is_dir() else [path] * (path.suffix.lower() == ".json")
+    )
     yield from map(_definition, definitions)
     if definitions:
         return
@@ -115,7 +119,9 @@ def _definition(file: pathlib.Path) -> Entry:
 
 def _row_files(folder: pathlib.Path) -> list[pathlib.Path]:
     """Returns only the training split, if the folder has one."""
-    names = sorted(one.relative_to(folder) for one in folder.rglob("*") if one.suffix in _ROW_FILES)
+    names = sorted(
+        one.relative_to(folder) for one in folder.rglob("*") if one.suffix.lower() in _ROW_FILES
+    )
     names = [name for name in names if not any(part.startswith(".") for part in name.parts)]
     training = [name for name in names if re.search(r"(?<![a-z])train(ing)?(?![a-z])", str(name))]
     return [folder / name for name in training or names]
@@ -135,12 +141,12 @@ def _downloaded(name: str) -> pathlib.Path:
 
 def _rows(file: pathlib.Path) -> Iterator[tuple[str, Any]]:
     """Yields None for a line that is not JSON."""
-    if file.suffix == ".parquet":
+    if file.suffix.lower() == ".parquet":
         yield from _parquet_rows(file)
         return
     with file.open("rb") as lines:
         for number, line in enumerate(lines, 1):
-            if line.strip().removeprefix(b"\xef\xbb\xbf"):
+            if line.decode("utf-8-sig", "replace").strip():
                 yield f"{file}:{number}", _decoded(line)
 
 

@@ -58,4 +58,4 @@ def read(path: pathlib.Path) -> GivenKernel:
         text = read_source(path)
     except OSError as error:
         raise ValueError(f"the kernel {path} cannot be read: {error.strerror}") from None
-    return _of_record(path, text) if path.suffix == ".json" else GivenKernel(path, text)
+    return _of_record(path, text) if path.suffix.lower() == ".json" else GivenKernel(path, text)
