@@ -35,7 +35,6 @@ void AddEvaluation(const Judged& judged, ValidationRound& round) {
   const double speedup = SpeedupOf(outcome);
   round.mean_reward = MeanWith(round.mean_reward, judged.reward, count);
   round.correct_rate = RateWith(round.correct_rate, IsCorrect(outcome), count);
-  round.fast_p = RateWith(round.fast_p, speedup > round.fast_threshold, count);
   if (speedup <= 0) return;
   const double mean_log = round.timed_evaluations == 0 ? 0 : std::log(round.speedup);
   round.speedup = std::exp(MeanWith(mean_log, std::log(speedup), ++round.timed_evaluations));
@@ -170,9 +169,11 @@ void ValidationRounds::Score(const StepsAccepted& accepted) {
 
 void ValidationRounds::Estimate() {
   RoundTotals totals = std::exchange(running_totals_, RoundTotals());
+  const ValidationEstimates estimates = totals.Estimates(first_totals_, episode_reward_);
+  if (estimates.fast_p) rounds_.back().fast_p = estimates.fast_p->value;
   // Release 0.4 stored no samples, so the totals of a round that it started are incomplete.
   if (totals.evaluations() != rounds_.back().evaluations) return;
-  rounds_.back().estimates = totals.Estimates(first_totals_, episode_reward_);
+  rounds_.back().estimates = estimates;
   if (std::ranges::count(rounds_, ValidationState::kComplete, &ValidationRound::state) == 0)
     first_totals_ = std::move(totals);
 }

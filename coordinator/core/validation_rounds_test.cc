@@ -45,7 +45,7 @@ TEST_F(Rounds, ScoresCoverTheEvaluationsThatAreNotMasked) {
   EXPECT_EQ(round.masked_evaluations, 3);
   EXPECT_DOUBLE_EQ(round.mean_reward, 0.5);
   EXPECT_EQ(round.correct_rate, 0.75);
-  EXPECT_EQ(round.fast_p, 0.25);
+  EXPECT_EQ(round.fast_p, 1) << "the one episode counts as its best turn";
   EXPECT_DOUBLE_EQ(round.speedup, 2);
   EXPECT_DOUBLE_EQ(round.estimates->mean_reward->value, round.mean_reward);
   EXPECT_EQ(round.estimates->correct_rate->value, round.correct_rate);

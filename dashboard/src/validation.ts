@@ -36,7 +36,6 @@ export function validationMetrics(rounds: ValidationRound[]): ValidationMetric[]
     { member: "episode_speedup", title: "Best turn over eager", ...asSpeedup },
     { member: "episode_speedup_compile", title: "Best turn over torch.compile", ...asSpeedup },
     { member: "episode_correct_rate", title: "Solved", ...ofEpisodes },
-    { member: "episode_fast_p", title: `${fastName(rounds)} of the best turn`, ...ofEpisodes },
     { member: "episode_reward", title: "Episode reward", unit: "mean per episode", ...asReward },
   ];
   return [
@@ -45,8 +44,8 @@ export function validationMetrics(rounds: ValidationRound[]): ValidationMetric[]
     { member: "speedup_compile", title: "Speed-up over torch.compile", ...asSpeedup },
     { member: "speedup_faster", title: "Speed-up over the faster of both", ...asSpeedup },
     { member: "correct_rate", title: "Correct", ...asRate },
-    { member: "fast_p", title: `${fastName(rounds)} over eager`, ...asRate },
-    { member: "fast_p_compile", title: `${fastName(rounds)} over torch.compile`, ...asRate },
+    { member: "fast_p", title: `${fastName(rounds)} over eager`, ...ofEpisodes },
+    { member: "fast_p_compile", title: `${fastName(rounds)} over torch.compile`, ...ofEpisodes },
     { member: "mean_reward", title: "Reward", unit: "mean per turn", ...asReward },
     { member: "gain", title: "Gain over the first round", ...asSpeedup },
   ];

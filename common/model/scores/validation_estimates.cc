@@ -25,8 +25,6 @@ void RoundTotals::Add(const ValidationSample& sample) {
   TaskTotals& task = tasks_[sample.task];
   task.reward.Add(sample.reward);
   task.correct.Add(sample.outcome == "correct" ? 1 : 0);
-  task.fast.Add(sample.speedup > fast_threshold_ ? 1 : 0);
-  task.fast_compile.Add(sample.speedup_compile > fast_threshold_ ? 1 : 0);
   if (sample.speedup > 0) task.log_speedup.Add(std::log(sample.speedup));
   if (sample.speedup_compile > 0) task.log_speedup_compile.Add(std::log(sample.speedup_compile));
   if (const double faster = SpeedupOverFaster(sample.speedup, sample.speedup_compile); faster > 0)
@@ -53,11 +51,13 @@ void RoundTotals::EstimateByEpisode(std::string_view episode_reward,
   }
   estimates.episode_reward = RoundFigure(ClusteredMean(rewards));
   estimates.episode_correct_rate = RoundFigure(PassAtK(over_eager, 1));
-  estimates.episode_fast_p = RoundFigure(FastP(over_eager, fast_threshold_), fast_threshold_);
+  // fast_p has one definition, by episode. Its two names remain for the API.
+  estimates.fast_p = estimates.episode_fast_p =
+      RoundFigure(FastP(over_eager, fast_threshold_), fast_threshold_);
   estimates.episode_speedup = RoundFigure(GeometricMeanSpeedup(over_eager));
   estimates.episode_speedup_compile = RoundFigure(GeometricMeanSpeedup(over_compile));
   if (estimates.episode_speedup_compile)
-    estimates.episode_fast_p_compile =
+    estimates.fast_p_compile = estimates.episode_fast_p_compile =
         RoundFigure(FastP(over_compile, fast_threshold_), fast_threshold_);
 }
 
@@ -72,15 +72,11 @@ ValidationEstimates RoundTotals::Estimates(const RoundTotals& first,
   ValidationEstimates estimates{
       .mean_reward = RoundFigure(ClusteredMean(by_task(&TaskTotals::reward))),
       .correct_rate = RoundFigure(ClusteredRate(by_task(&TaskTotals::correct))),
-      .fast_p = RoundFigure(ClusteredRate(by_task(&TaskTotals::fast)), fast_threshold_),
       .speedup = RoundFigure(ClusteredGeometricMean(by_task(&TaskTotals::log_speedup))),
       .speedup_compile =
           RoundFigure(ClusteredGeometricMean(by_task(&TaskTotals::log_speedup_compile))),
       .speedup_faster =
           RoundFigure(ClusteredGeometricMean(by_task(&TaskTotals::log_speedup_faster)))};
-  if (estimates.speedup_compile)
-    estimates.fast_p_compile =
-        RoundFigure(ClusteredRate(by_task(&TaskTotals::fast_compile)), fast_threshold_);
   std::vector<ProblemSum> log_gains;
   for (const auto& [id, task] : tasks_) {
     estimates.compile_timed_evaluations += static_cast<int64_t>(task.log_speedup_compile.count);

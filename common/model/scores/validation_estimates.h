@@ -35,8 +35,7 @@ class RoundTotals {
   };
   struct TaskTotals {
     std::map<uint32_t, EpisodeTotals> episodes;
-    ProblemSum reward, correct, fast, log_speedup, fast_compile, log_speedup_compile;
-    ProblemSum log_speedup_faster;
+    ProblemSum reward, correct, log_speedup, log_speedup_compile, log_speedup_faster;
   };
 
   void EstimateByEpisode(std::string_view episode_reward, ValidationEstimates& estimates) const;
