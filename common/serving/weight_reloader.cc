@@ -1,6 +1,6 @@
 #include "common/serving/weight_reloader.h"
 
-#include "common/serving/core/reply_json.h"
+#include "common/serving/core/model_cards.h"
 #include "common/serving/core/weights_name.h"
 #include "common/wire/json.h"
 
@@ -24,10 +24,8 @@ bool ReplacesAnotherRun(const std::string& next, const std::string& served) {
 
 Result<std::vector<std::string>> ListedModels(const ServerCall& call) {
   ASSIGN_OR_RETURN(const std::string body, call("/v1/models", ""));
-  const Json list = ParseServerJson(body);
   std::vector<std::string> names;
-  if (const Json* cards = Member(list, "data", Json::value_t::array))
-    for (const Json& card : *cards) names.push_back(TextIn(card, "id"));
+  for (const ModelCard& card : ReadModelCards(body)) names.push_back(card.id);
   return names;
 }
 

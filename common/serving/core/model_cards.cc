@@ -1,15 +1,11 @@
 #include "common/serving/core/model_cards.h"
 
+#include <algorithm>
+
 #include "common/serving/core/reply_json.h"
 
 namespace warpsmith {
 namespace {
-
-const Json* FindModelCard(const Json& cards, const std::string& model) {
-  for (const Json& card : cards)
-    if (TextIn(card, "id") == model) return &card;
-  return nullptr;
-}
 
 // The first name is vLLM's and SGLang's, and the others are those of hosted APIs and llama.cpp.
 int64_t ContextInCard(const Json& card) {
@@ -22,17 +18,27 @@ int64_t ContextInCard(const Json& card) {
 
 }  // namespace
 
-int64_t ContextInModelCards(std::string_view response, const std::string& model) {
+std::vector<ModelCard> ReadModelCards(std::string_view response) {
   const Json list = ParseServerJson(response);
-  const Json* cards = list.is_array() ? &list : Member(list, "data", Json::value_t::array);
-  if (cards == nullptr || cards->empty()) return 0;
-  const Json* card = FindModelCard(*cards, model);
+  const Json* data = list.is_array() ? &list : Member(list, "data", Json::value_t::array);
+  if (data == nullptr) return {};
+  std::vector<ModelCard> cards;
+  for (const Json& card : *data) {
+    int64_t tokens = ContextInCard(card);
+    if (const std::string parent = TextIn(card, "parent"); tokens == 0 && !parent.empty())
+      for (const Json& base : *data)
+        if (TextIn(base, "id") == parent) tokens = ContextInCard(base);
+    cards.push_back({TextIn(card, "id"), TextIn(card, "owned_by"), tokens});
+  }
+  return cards;
+}
+
+int64_t ContextInModelCards(std::string_view response, const std::string& model) {
+  const std::vector<ModelCard> cards = ReadModelCards(response);
+  const auto named = std::ranges::find(cards, model, &ModelCard::id);
+  if (named != cards.end()) return named->context_tokens;
   // SGLang and llama.cpp accept any name for their only model.
-  if (card == nullptr && (model.empty() || cards->size() == 1)) card = &cards->front();
-  if (card == nullptr) return 0;
-  if (const int64_t own = ContextInCard(*card); own > 0) return own;
-  const Json* base = FindModelCard(*cards, TextIn(*card, "parent"));
-  return base != nullptr ? ContextInCard(*base) : 0;
+  return cards.size() == 1 || (model.empty() && !cards.empty()) ? cards[0].context_tokens : 0;
 }
 
 }  // namespace warpsmith

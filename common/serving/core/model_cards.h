@@ -4,11 +4,20 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace warpsmith {
 
-// Returns the context length of the model, or 0 if the list does not report it. An adapter has its
-// base's. vLLM and SGLang serve one base, so an empty `model` means the first of the list.
+struct ModelCard {
+  std::string id = {}, owner = {};
+  int64_t context_tokens = 0;  // It is 0 if the list does not report it. An adapter has its base's.
+};
+
+// Returns no card for a response that is no list of models.
+[[nodiscard]] std::vector<ModelCard> ReadModelCards(std::string_view response);
+
+// Returns the context length of the model, or 0 if the list does not report it. vLLM and SGLang
+// serve one base, so an empty `model` means the first of the list.
 [[nodiscard]] int64_t ContextInModelCards(std::string_view response, const std::string& model);
 
 }  // namespace warpsmith

@@ -8,9 +8,10 @@
 #include <vector>
 
 #include "common/serving/agent_list.h"
-#include "common/serving/core/reply_json.h"
+#include "common/serving/core/model_cards.h"
 #include "common/serving/http_call.h"
 #include "common/serving/model_list.h"
+#include "common/wire/json.h"
 
 namespace warpsmith {
 namespace {
@@ -18,15 +19,8 @@ namespace {
 constexpr Duration kModelCardsLimit = std::chrono::seconds(15);
 constexpr size_t kMaxNamedModels = 10;
 
-struct ModelCard {
-  std::string id = {};
-  std::string owner = {};
-  int64_t context_tokens = 0;
-};
-
-// Returns no card if the server lacks the route, as some hosted APIs do.
-Result<std::vector<ModelCard>> FetchModelCards(const HttpEndpoint& server,
-                                               const std::string& key_advice) {
+// Returns the body of any response, because some hosted APIs lack the route.
+Result<std::string> FetchModelCards(const HttpEndpoint& server, const std::string& key_advice) {
   const auto reply = CallHttp(server, server.url.ends_with("/v1") ? "/v1/models" : "/models", "",
                               kModelCardsLimit);
   if (!reply) return Wrap(reply.error(), "the model's server at " + server.url + " is unreachable");
@@ -34,13 +28,7 @@ Result<std::vector<ModelCard>> FetchModelCards(const HttpEndpoint& server,
     return Fail(ErrorCode::kInvalidInput,
                 fmt::format("{} rejects the request ({}); {}", server.url,
                             DescribeRefusal(*reply, server.key), key_advice));
-  std::vector<ModelCard> cards;
-  const Json list = ParseServerJson(reply->body);
-  if (const Json* data = Member(list, "data", Json::value_t::array))
-    for (const Json& card : *data)
-      cards.push_back(
-          {TextIn(card, "id"), TextIn(card, "owned_by"), CountIn(card, "max_model_len")});
-  return cards;
+  return reply->body;
 }
 
 // Accepts a server's root, and the full address of its chat route.
@@ -66,8 +54,9 @@ Result<ScoredModel> DiscoverModel(const ScoreOptions& options) {
   ASSIGN_OR_RETURN(const std::string url, ApiRoot(options.url));
   const char* key = std::getenv(options.key_env.c_str());
   const HttpEndpoint server{.url = url, .key = key == nullptr ? "" : key};
-  ASSIGN_OR_RETURN(const auto cards,
-                   FetchModelCards(server, "put its API key into " + options.key_env));
+  ASSIGN_OR_RETURN(
+      const auto cards,
+      FetchModelCards(server, "put its API key into " + options.key_env).map(ReadModelCards));
   ModelCard card{.id = options.model};
   if (const auto named = std::ranges::find(cards, options.model, &ModelCard::id);
       named != cards.end()) {
@@ -131,16 +120,14 @@ Result<ScoredModel> ListedModel(const ScoreOptions& options) {
     return model;
   }
   // One reachable replica is enough. A hosted API may take its key differently on this route.
-  Result<std::vector<ModelCard>> cards;
+  Result<std::string> cards;
   for (const Replica& replica : server->replicas) {
     if (cards = FetchModelCards(replica.server, ""); !cards) continue;
     ASSIGN_OR_RETURN(model.identity, IdentifyModel(*server, replica));
     break;
   }
   if (!cards) return tl::unexpected(cards.error());
-  for (const ModelCard& card : *cards)
-    if (server->model.empty() || card.id == server->model)
-      model.context_tokens = card.context_tokens;
+  model.context_tokens = ContextInModelCards(*cards, server->model);
   return model;
 }
 
