@@ -227,6 +227,7 @@ struct RunWaits {
   failure @3 :UInt32;
   # If it is not 0, the coordinator pauses the run, and the learner waits for RetryStep. The number
   # grows with each such failure of one learner process.
+  onQueue @4 :Bool;  # The learner waits for Redis.
 }
 
 struct RetryStep {

@@ -7,7 +7,6 @@
 // archive then confirms the steps to each best candidate in the same way (improvements.h).
 #include "coordinator/core/confirmations.h"
 
-#include "common/model/devices/device_kind.h"
 #include "common/model/outcomes/outcome.h"
 #include "common/model/runs/policy_kind.h"
 #include "coordinator/core/leaderboard.h"

@@ -8,7 +8,6 @@
 
 #include "common/base/check.h"
 #include "common/model/devices/device_kind.h"
-#include "common/model/outcomes/baselines.h"
 #include "common/model/runs/policy_kind.h"
 #include "coordinator/core/step_limits.h"
 

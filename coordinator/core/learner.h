@@ -73,6 +73,7 @@ class LearnerSession {
     std::optional<WeightsAnnouncement> weights;
     std::optional<TimePoint> trained;  // when RunTrained first came
     std::string waits;                 // why the process does not go on with it; empty: it does
+    bool on_queue = false;             // `waits` is about Redis.
     uint64_t step = 0;                 // A run on conversations has trained this step.
     uint32_t paused_for = 0;           // The run was last paused for this RunWaits::failure.
     bool awaits_resume = false;        // `waits` describes that failure.

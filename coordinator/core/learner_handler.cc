@@ -17,6 +17,11 @@ std::optional<LearnerRunState> StateOf(RunId run, const RegisterLearner& registr
   return std::nullopt;
 }
 
+void RefuseLearner(Outbox& outbox, const std::string& peer, const std::string& why) {
+  outbox.Warn("learner_refused", {{"peer", peer}, {"why", why}});
+  outbox.Emit(SendLearner{peer, Refused{why}});
+}
+
 }  // namespace
 
 bool LearnerHandler::MayLearn(TimePoint now, const std::string& peer) {
@@ -24,8 +29,7 @@ bool LearnerHandler::MayLearn(TimePoint now, const std::string& peer) {
   if (state_.learner.IsHeardBeside(peer, now, state_.settings.heartbeat)) {
     const std::string why = "another learner (" + state_.learner.peer() +
                             ") is active, and only one is allowed: stop that one first";
-    outbox_.Warn("learner_refused", {{"peer", peer}, {"why", why}});
-    outbox_.Emit(SendLearner{peer, Refused{why}});
+    RefuseLearner(outbox_, peer, why);
   } else {
     // If that one has died, this finds nobody.
     outbox_.Emit(SendLearner{state_.learner.peer(), HeartbeatReply{state_.epoch}});
@@ -40,8 +44,7 @@ bool LearnerHandler::IsOfThisCluster(const std::string& peer, const std::string&
       state_.cluster + ": give the coordinator the store of cluster " + cluster +
       ", or restore that with `warpsmith restore`; to join the new cluster, give the learner an "
       "empty directory";
-  outbox_.Warn("learner_refused", {{"peer", peer}, {"why", why}});
-  outbox_.Emit(SendLearner{peer, Refused{why}});
+  RefuseLearner(outbox_, peer, why);
   return false;
 }
 
@@ -153,17 +156,11 @@ void LearnerHandler::On(TimePoint, LearnerGone& event) {
 void LearnerHandler::OnRegisterLearner(TimePoint now, const std::string& peer,
                                        RegisterLearner message) {
   if (const Status protocol = CheckProtocol("coordinator", "learner", message.protocol_version);
-      !protocol) {
-    outbox_.Warn("learner_refused", {{"peer", peer}, {"why", protocol.error().message}});
-    outbox_.Emit(SendLearner{peer, Refused{protocol.error().message}});
-    return;
-  }
+      !protocol)
+    return RefuseLearner(outbox_, peer, protocol.error().message);
   if (!IsOfThisCluster(peer, message.cluster)) return;
-  if (const Status can_be = checks_.CheckRegistration(message); !can_be) {
-    outbox_.Warn("learner_refused", {{"peer", peer}, {"why", can_be.error().message}});
-    outbox_.Emit(SendLearner{peer, Refused{can_be.error().message}});
-    return;
-  }
+  if (const Status can_be = checks_.CheckRegistration(message); !can_be)
+    return RefuseLearner(outbox_, peer, can_be.error().message);
   if (!MayLearn(now, peer)) return;
   if (state_.learner.StandingOf(peer) == LearnerSession::Standing::kUnknown) {
     uint64_t above = 0;
@@ -301,11 +298,8 @@ void LearnerHandler::OnLearner(TimePoint now, CheckpointDurable& message) {
   const auto live = state_.live.find(message.run);
   TrainingRun* run = live == state_.live.end() ? nullptr : live->second;
   if (const Status can_be = run == nullptr ? Status() : checks_.CheckVersion(*run, message.version);
-      !can_be) {
-    outbox_.Warn("learner_refused", {{"peer", peer}, {"why", can_be.error().message}});
-    outbox_.Emit(SendLearner{peer, Refused{can_be.error().message}});
-    return;
-  }
+      !can_be)
+    return RefuseLearner(outbox_, peer, can_be.error().message);
   outbox_.Durably(SendLearner{peer, AckCheckpoint{message.run, message.version}});
   if (run == nullptr) {  // what a run has ended with stays
     outbox_.Durably(SendLearner{peer, ForgetRun{message.run}});
@@ -362,6 +356,7 @@ void LearnerHandler::OnLearner(TimePoint now, RunWaits& message) {
     outbox_.Warn("run_waits", {{"run", std::to_string(message.run.value())}, {"why", message.why}});
   talk.waits = std::move(message.why);
   talk.awaits_resume = message.failure != 0;
+  talk.on_queue = message.on_queue;
   if (message.failure > talk.paused_for) {
     talk.paused_for = message.failure;
     if (run->paused()) return;

@@ -266,7 +266,7 @@ void Lifecycle::ReviewRuns(TimePoint now) {
   for (auto next = state_.live.begin(); next != state_.live.end();) {
     TrainingRun& run = *(next++)->second;  // it may end now
     if (const auto* before = IncompleteStageBefore(run, state_.runs); before && !before->live()) {
-      AbandonRun(now, run, before->state(), StageProblem(*before));
+      AbandonRun(now, run, before->state(), StageProblem(*before, state_.runs));
       continue;
     }
     if (run.learns()) notifier_.TellLearner(now, run);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "common/model/devices/worker_parts.h"
 #include "common/model/messages/weight.h"
 #include "common/model/outcomes/outcome.h"
 #include "common/model/outcomes/plausible.h"

@@ -15,7 +15,6 @@ namespace {
 
 constexpr size_t kMostNotes = 1000;  // characters
 constexpr size_t kMaxHeldTasks = 4096;
-constexpr std::string_view kEarlierStage = "an earlier stage";
 
 }  // namespace
 
@@ -435,12 +434,12 @@ Status CheckStartCheckpoint(const RunSpec& spec, const std::map<RunId, TrainingR
                           start.value()));
 }
 
-std::string StageProblem(const TrainingRun& before) {
+std::string StageProblem(const TrainingRun& before, const std::map<RunId, TrainingRun>& runs) {
   const RunStatus status = before.Status();
   // A stage that was itself ended by an earlier one passes that one's reason on.
-  if (status.admitted_evaluations == 0 && status.problem.starts_with(kEarlierStage))
-    return status.problem;
-  return fmt::format("{} (run {}) {}{}{}", kEarlierStage, before.id().value(),
+  if (const TrainingRun* earlier = IncompleteStageBefore(before, runs); earlier && !earlier->live())
+    return StageProblem(*earlier, runs);
+  return fmt::format("an earlier stage (run {}) {}{}{}", before.id().value(),
                      status.state == RunState::kFailed ? "failed" : "was cancelled",
                      status.problem.empty() ? "" : ": ", status.problem);
 }

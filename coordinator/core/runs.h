@@ -234,6 +234,6 @@ RunId StartRunOf(const RunSpec& spec);
 [[nodiscard]] Status CheckStartCheckpoint(const RunSpec& spec,
                                           const std::map<RunId, TrainingRun>& runs);
 // Returns why a run ends whose previous stage has failed or was cancelled.
-std::string StageProblem(const TrainingRun& before);
+std::string StageProblem(const TrainingRun& before, const std::map<RunId, TrainingRun>& runs);
 
 }  // namespace warpsmith

@@ -5,9 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/base/check.h"
-#include "common/model/messages/weight.h"
 #include "common/model/tasks/task_packs.h"
+#include "coordinator/core/request_failures.h"
 #include "coordinator/core/tenant_views.h"
 
 namespace warpsmith {
@@ -16,8 +15,6 @@ namespace {
 constexpr size_t kPackPageBytes = size_t{4} << 20;  // after compression
 constexpr size_t kMaxLintsOfPack = 8;
 constexpr size_t kMaxLintNameBytes = 64;
-
-RequestFailed RefuseUpload(const Error& error) { return {ToString(error.code), error.message}; }
 
 }  // namespace
 
@@ -39,19 +36,19 @@ ClientReply TaskPackCache::Answer(const FindTaskPacks& request, const std::strin
 
 ClientReply TaskPackCache::Answer(PutTaskPacks& request, const std::string& tenant) {
   if (open_ == nullptr)
-    return RefuseUpload({ErrorCode::kInvalidInput, "this coordinator accepts no task packs"});
+    return FailureReply({ErrorCode::kInvalidInput, "this coordinator accepts no task packs"});
   uint64_t bytes = 0;
   for (const TaskPack& pack : request.packs)
     bytes += std::min<uint64_t>(pack.size_bytes, kMaxPackBytesOfRequest + 1);
   if (bytes > kMaxPackBytesOfRequest)
-    return RefuseUpload(
+    return FailureReply(
         {ErrorCode::kInvalidInput, fmt::format("upload at most {} MiB of task packs per request",
                                                kMaxPackBytesOfRequest >> 20)});
   for (TaskPack& pack : request.packs) {
     const auto known = entries_.find(pack.digest);
     if (known != entries_.end() && known->second.IsFor(tenant)) continue;
     const auto indexed = IndexPack(std::move(pack), open_);
-    if (!indexed) return RefuseUpload(indexed.error());
+    if (!indexed) return FailureReply(indexed.error());
     Insert(*indexed).tenants.insert(tenant);
     Evict();
   }

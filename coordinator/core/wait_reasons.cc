@@ -109,7 +109,8 @@ void WaitReasons::AddLearner(TimePoint now, const TrainingRun& run,
   const auto* talk = state_.learner.FindTalk(run.id());
   if (talk == nullptr || !state_.learner.alive(now)) return;
   if (!talk->waits.empty())
-    waits.push_back({WaitReason::kLearner, "its learner waits: " + talk->waits, ""});
+    waits.push_back({talk->on_queue ? WaitReason::kRedis : WaitReason::kLearner,
+                     "its learner waits: " + talk->waits, ""});
   if (!talk->lost) return;
   const std::string number = std::to_string(run.id().value());
   waits.push_back(

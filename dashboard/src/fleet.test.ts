@@ -39,7 +39,7 @@ test("only what somebody should see to is trouble", () => {
 test("a cause is shown once, however many runs and jobs it affects", () => {
   const waits = [
     { reason: "redis", why: "Redis takes no trajectories", remedy: "" },
-    { reason: "learner", why: "its learner waits: the queue is full", remedy: "" },
+    { reason: "redis", why: "its learner waits: the queue is full", remedy: "" },
     { reason: "device", why: "no GPU", remedy: "start a worker" },
   ];
   const lists = ["x", "y", "z"].map((task) => ({ task, problem: "no worker has an H200" }));

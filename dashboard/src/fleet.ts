@@ -93,7 +93,6 @@ export function troubles(cluster: ClusterStatus): Trouble[] {
   const waiting = live.flatMap((run) =>
     run.waits
       .filter((wait) => !isUsual(wait) && !explained.includes(wait.reason))
-      .filter((wait) => cluster.redis_alive || !wait.why.includes("the queue is")) // The learner sees the same Redis.
       .map(({ why, remedy }) => ({ what: `Run ${run.run} (${withTenant(run.name, tenantOf(run))})`, why, remedy, link: `#/runs/${run.run}` })),
   );
   const blocked = cluster.lists

@@ -8,7 +8,7 @@ void RunReporter::ReportWait(LearnerRun& run) const {
   if (why.empty() && !run.reported_wait) return;
   if (now < run.next_waits) return;
   if (!send(RunWaits{run.order.run, run.intake ? run.intake->line().current() : PolicyVersion{},
-                     why, run.failure}))
+                     why, run.failure, run.waits.empty() && !why.empty()}))
     return;
   run.reported_wait = !why.empty();
   run.next_waits = now + repeat;
