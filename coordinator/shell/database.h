@@ -14,6 +14,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/base/result.h"
 
@@ -97,21 +98,37 @@ class Database {
   [[nodiscard]] Result<int64_t> Insert(const char* sql, const Args&... args) {
     return InsertWith(sql, std::array<SqlValue, sizeof...(args)>{SqlValue(args)...});
   }
-  // Calls `each` for every row until it fails. `each` may run other statements.
-  template <typename... Args>
-  [[nodiscard]] Status Each(const char* sql, const OnRow& each, const Args&... args) {
-    return EachWith(sql, std::array<SqlValue, sizeof...(args)>{SqlValue(args)...}, each);
+  // Calls `each` for every row, until it returns an error. `each` may run other statements.
+  template <typename Visit, typename... Args>
+  [[nodiscard]] Status Each(const char* sql, const Visit& each, const Args&... args) {
+    const auto visit = [&](const Row& row) -> Status {
+      if constexpr (std::is_void_v<decltype(each(row))>) {
+        each(row);
+        return {};
+      } else {
+        return each(row);
+      }
+    };
+    return EachWith(sql, std::array<SqlValue, sizeof...(args)>{SqlValue(args)...}, visit);
+  }
+  // Returns the first column of every row, as an integer or as text.
+  template <typename T, typename... Args>
+  [[nodiscard]] Result<std::vector<T>> Column(const char* sql, const Args&... args) {
+    std::vector<T> values;
+    const auto add = [&](const Row& row) {
+      if constexpr (std::is_integral_v<T>)
+        values.push_back(static_cast<T>(row.Int(0)));
+      else
+        values.push_back(row.Text(0));
+    };
+    RETURN_IF_ERROR(Each(sql, add, args...));
+    return values;
   }
   // Returns the first column of the last row, or nothing if there is no row.
-  template <typename... Args>
-  [[nodiscard]] Result<std::optional<int64_t>> Find(const char* sql, const Args&... args) {
-    std::optional<int64_t> found;
-    const auto take = [&](const Row& row) -> Status {
-      found = row.Int(0);
-      return {};
-    };
-    RETURN_IF_ERROR(Each(sql, take, args...));
-    return found;
+  template <typename T = int64_t, typename... Args>
+  [[nodiscard]] Result<std::optional<T>> Find(const char* sql, const Args&... args) {
+    ASSIGN_OR_RETURN(std::vector<T> values, Column<T>(sql, args...));
+    return values.empty() ? std::optional<T>() : std::move(values.back());
   }
 
   [[nodiscard]] virtual Status RunWith(const char* sql, Parameters parameters) = 0;

@@ -4,7 +4,6 @@
 #include <chrono>
 #include <utility>
 
-#include "common/runtime/log.h"
 #include "common/runtime/pause.h"
 #include "coordinator/shell/postgres_schema.h"
 

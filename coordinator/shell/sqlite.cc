@@ -165,16 +165,8 @@ Status SqliteDatabase::EachWith(const char* sql, Parameters parameters, const On
   int index = 0;
   for (const SqlValue& value : parameters) BindValue(statement, ++index, value);
   Status status;
-  for (;;) {
-    const int code = sqlite3_step(statement);
-    if (code == SQLITE_DONE) break;
-    if (code != SQLITE_ROW) {
-      status = Failure(code);
-      break;
-    }
-    status = each(SqliteRow(statement));
-    if (!status) break;
-  }
+  for (int code = 0; status && (code = sqlite3_step(statement)) != SQLITE_DONE;)
+    status = code == SQLITE_ROW ? each(SqliteRow(statement)) : Failure(code);
   sqlite3_reset(statement);
   sqlite3_clear_bindings(statement);
   return status;

@@ -25,16 +25,14 @@ Result<std::vector<ArchivedGroups>> ReadArchivedGroups(Database& db, const Archi
   std::vector<ArchivedGroups> ranges = {{query.run, query.group}};
   for (const RunId earlier : query.earlier_runs) {
     const ArchivedGroups later = ranges.front();
-    GroupId end = later.end;
-    RETURN_IF_ERROR(db.Each(
-        "SELECT grp FROM evaluations AS e INDEXED BY evaluations_of_run "
-        "CROSS JOIN jobs ON jobs.job = e.job WHERE e.run = ? AND e.task = ? ORDER BY grp LIMIT 1",
-        [&](const Row& row) -> Status {
-          end = std::min(end, GroupId(row.Id(0)));
-          return {};
-        },
-        later.run.value(), query.task.value()));
-    ranges.insert(ranges.begin(), {earlier, end});
+    ASSIGN_OR_RETURN(
+        const auto first,
+        db.Find<uint64_t>("SELECT grp FROM evaluations AS e INDEXED BY evaluations_of_run "
+                          "CROSS JOIN jobs ON jobs.job = e.job WHERE e.run = ? AND e.task = ? "
+                          "ORDER BY grp LIMIT 1",
+                          later.run.value(), query.task.value()));
+    ranges.insert(ranges.begin(),
+                  {earlier, first ? std::min(later.end, GroupId(*first)) : later.end});
   }
   return ranges;
 }
@@ -48,11 +46,10 @@ Result<std::vector<JudgedStep>> ReadPuctPool(Database& db, const ArchiveQuery& q
         "SELECT grp, e.job, e.place, speedup FROM evaluations AS e INDEXED BY evaluations_of_run "
         "CROSS JOIN jobs ON jobs.job = e.job WHERE e.run = ? AND e.task = ? AND grp < ? "
         "ORDER BY ord",
-        [&](const Row& row) -> Status {
+        [&](const Row& row) {
           all.push_back({GroupId(row.Id(0)),
                          {JobId(row.Id(1)), static_cast<uint32_t>(row.Int(2))},
                          row.Real(3)});
-          return {};
         },
         groups.run.value(), query.task.value(), groups.end.value()));
   return PuctPool(std::move(all), query.group, query.parents);
@@ -70,10 +67,9 @@ Result<std::vector<JudgedStep>> ReadArchivePool(Database& db, const ArchiveQuery
         "CROSS JOIN records ON records.job = e.job AND records.place = e.place "
         "WHERE e.run = ? AND e.task = ? AND outcome = 'correct' AND grp < ? "
         "ORDER BY speedup DESC, ord LIMIT ?",
-        [&](const Row& row) -> Status {
+        [&](const Row& row) {
           by_speedup.emplace(row.Real(2),
                              JudgedStep{JobId(row.Id(0)), static_cast<uint32_t>(row.Int(1))});
-          return {};
         },
         groups.run.value(), query.task.value(), groups.end.value(),
         uint64_t{kArchiveRankedEvaluations}));
@@ -105,11 +101,10 @@ Result<bool> FeedsUnfinishedGroup(Database& database, JobId episode, const Archi
       "CROSS JOIN jobs AS live INDEXED BY jobs_unfinished "
       "WHERE old.job = ? AND live.state < 2 AND live.run = ? AND live.task = old.task "
       "LIMIT 1",
-      [&](const Row& row) -> Status {
+      [&](const Row& row) {
         query = reader;
         query->task = TaskId(row.Text(0));
         query->group = GroupId(row.Id(1));
-        return {};
       },
       episode.value(), reader.run.value()));
   if (!query) return false;

@@ -23,12 +23,7 @@ std::string ChecksumOf(std::string_view record) {
 
 Result<int64_t> BlobOf(Database& db, std::string_view bytes) {
   const std::string digest = Sha256Hex(bytes);
-  std::optional<int64_t> blob;
-  const auto take = [&](const Row& row) -> Status {
-    blob = row.Int(0);
-    return {};
-  };
-  RETURN_IF_ERROR(db.Each("SELECT blob FROM blobs WHERE digest = ?", take, digest));
+  ASSIGN_OR_RETURN(const auto blob, db.Find("SELECT blob FROM blobs WHERE digest = ?", digest));
   if (blob) return *blob;
   ASSIGN_OR_RETURN(const std::string packed, Compress(bytes));
   db.CountStored(packed.size());
@@ -71,11 +66,10 @@ Result<std::string> ReadRecord(Database& db, uint64_t job, int64_t place) {
   uint64_t size = 0;
   RETURN_IF_ERROR(db.Each(
       "SELECT record, payload, size FROM records WHERE job = ? AND place = ?",
-      [&](const Row& row) -> Status {
+      [&](const Row& row) {
         number = row.Int(0);
         rest = row.Text(1);
         size = row.Id(2);
-        return {};
       },
       job, place));
   if (!number)

@@ -1,7 +1,6 @@
 #include "coordinator/shell/sqlite_deletion.h"
 
 #include <algorithm>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -106,34 +105,15 @@ Result<bool> ReleaseExpiredRun(Database& db, bool archives) {
 }
 
 Result<bool> DeleteLeftovers(Database& db) {
-  std::optional<uint64_t> run;
-  RETURN_IF_ERROR(db.Each(
-      "SELECT value FROM meta WHERE key >= 'deleted_run_' AND key < 'deleted_run_a' LIMIT 1",
-      [&](const Row& row) -> Status {
-        run = row.Id(0);
-        return {};
-      }));
+  ASSIGN_OR_RETURN(const auto run, db.Find("SELECT value FROM meta WHERE key >= 'deleted_run_' "
+                                           "AND key < 'deleted_run_a' LIMIT 1"));
   if (!run) return false;
-  std::vector<uint64_t> jobs;
-  RETURN_IF_ERROR(db.Each(
-      kSomeJobs,
-      [&](const Row& row) -> Status {
-        jobs.push_back(row.Id(0));
-        return {};
-      },
-      *run));
+  ASSIGN_OR_RETURN(const auto jobs, db.Column<uint64_t>(kSomeJobs, *run));
   for (const uint64_t job : jobs) RETURN_IF_ERROR(DeleteJobs(db, job, job));
   if (!jobs.empty()) return true;
   for (const char* piece : kPieces) {
-    bool some = false;
-    RETURN_IF_ERROR(db.Each(
-        piece,
-        [&](const Row&) -> Status {
-          some = true;
-          return {};
-        },
-        *run));
-    if (some) return true;
+    ASSIGN_OR_RETURN(const auto deleted, db.Find(piece, *run));
+    if (deleted) return true;
   }
   RETURN_IF_ERROR(db.Run("DELETE FROM meta WHERE key = ?", "deleted_run_" + std::to_string(*run)));
   return true;

@@ -24,14 +24,13 @@ Status WriteKernel(Database& db, const Board& board) {
   RETURN_IF_ERROR(db.Each(
       "SELECT kernel, candidate, speedup, low, high, tenant FROM kernels WHERE board = ? "
       "ORDER BY kernel",
-      [&](const Row& row) -> Status {
+      [&](const Row& row) {
         rows.push_back(row.Int(0));
         kernels.push_back({.speedup = row.Real(2),
                            .speedup_low = row.Real(3),
                            .speedup_high = row.Real(4),
                            .tenant = row.Text(5),
                            .candidate = row.Text(1)});
-        return {};
       },
       key));
   RankedKernel newest = board.kernels.at(0);
@@ -60,35 +59,22 @@ Status WriteKernel(Database& db, const Board& board) {
     RETURN_IF_ERROR(DeleteRecord(db, kNoJob, rows[i]));
   }
   if (!stays) return {};
-  int64_t row = 0;
-  RETURN_IF_ERROR(db.Each(
-      "INSERT INTO kernels (task, board, candidate, speedup, low, high, tenant) "
-      "VALUES (?, ?, ?, ?, ?, ?, ?) RETURNING kernel",
-      [&](const Row& made) -> Status {
-        row = made.Int(0);
-        return {};
-      },
-      board.task.id.value(), key, newest.candidate, newest.speedup, newest.speedup_low,
-      newest.speedup_high, newest.tenant));
+  ASSIGN_OR_RETURN(const int64_t row,
+                   db.Insert("INSERT INTO kernels (task, board, candidate, speedup, low, high, "
+                             "tenant) VALUES (?, ?, ?, ?, ?, ?, ?)",
+                             board.task.id.value(), key, newest.candidate, newest.speedup,
+                             newest.speedup_low, newest.speedup_high, newest.tenant));
   return WriteRecord(db, kNoJob, row, Encode(board));
 }
 
 Result<Leaderboard> ReadLeaderboard(Database& db, const GetLeaderboard& ask,
                                     const std::string& tenant) {
   Leaderboard found;
-  std::vector<std::string> keys;
-  RETURN_IF_ERROR(db.Each(
-      "SELECT board FROM kernels WHERE ?1 = '' OR task = ?1 "
-      "OR substr(task, length(task) - length(?1)) = '/' || ?1 GROUP BY board ORDER BY max(kernel) "
-      "DESC",
-      [&](const Row& row) -> Status {
-        if (keys.size() < kMostBoards || !tenant.empty())
-          keys.push_back(row.Text(0));
-        else
-          ++found.left_out;
-        return {};
-      },
-      ask.task));
+  ASSIGN_OR_RETURN(const auto keys,
+                   db.Column<std::string>("SELECT board FROM kernels WHERE ?1 = '' OR task = ?1 "
+                                          "OR substr(task, length(task) - length(?1)) = '/' || ?1 "
+                                          "GROUP BY board ORDER BY max(kernel) DESC",
+                                          ask.task));
   size_t bytes = 0;
   for (const std::string& key : keys) {
     if (bytes > kMostBytes || found.boards.size() == kMostBoards) {

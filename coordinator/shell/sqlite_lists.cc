@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <optional>
-
 #include "common/runtime/sha256.h"
 #include "common/wire/codec.h"
 #include "coordinator/shell/sqlite_blobs.h"
@@ -31,12 +29,7 @@ Result<int64_t> TaskRows::RowOf(Database& db, const TaskPtr& task) {
     known = task;
     digest = Sha256Hex(payload());
   }
-  std::optional<int64_t> row;
-  const auto take = [&](const Row& found) -> Status {
-    row = found.Int(0);
-    return {};
-  };
-  RETURN_IF_ERROR(db.Each("SELECT task FROM tasks WHERE digest = ?", take, digest));
+  ASSIGN_OR_RETURN(const auto row, db.Find("SELECT task FROM tasks WHERE digest = ?", digest));
   if (row) return *row;
   return db.Insert("INSERT INTO tasks (digest, payload) VALUES (?, ?)", digest, Blob{payload()});
 }
@@ -45,10 +38,9 @@ Result<Task> ReadTask(Database& db, int64_t row) {
   std::string digest, payload;
   RETURN_IF_ERROR(db.Each(
       "SELECT digest, payload FROM tasks WHERE task = ?",
-      [&](const Row& found) -> Status {
+      [&](const Row& found) {
         digest = found.Text(0);
         payload = found.Text(1);
-        return {};
       },
       row));
   if (Sha256Hex(payload) != digest)
@@ -66,13 +58,11 @@ Result<EvaluationJob> ReadListBody(Database& db, uint64_t job) {
 
 Result<EvaluationJob> ReadList(Database& db, uint64_t job) {
   ASSIGN_OR_RETURN(EvaluationJob list, ReadListBody(db, job));
-  RETURN_IF_ERROR(db.Each(
-      "SELECT list_task FROM jobs WHERE job = ? AND list_task IS NOT NULL",
-      [&](const Row& row) -> Status {
-        ASSIGN_OR_RETURN(list.task, ReadTask(db, row.Int(0)));
-        return {};
-      },
-      job));
+  ASSIGN_OR_RETURN(
+      const auto row,
+      db.Find("SELECT list_task FROM jobs WHERE job = ? AND list_task IS NOT NULL", job));
+  if (!row) return list;
+  ASSIGN_OR_RETURN(list.task, ReadTask(db, *row));
   return list;
 }
 

@@ -129,10 +129,9 @@ Status ListImprovements(Database& db, RunId run, std::span<const Finalist> final
   std::vector<std::pair<uint64_t, int64_t>> places;
   RETURN_IF_ERROR(db.Each(
       "SELECT speedup, job, place FROM evaluations WHERE run = ? AND task = ? ORDER BY ord",
-      [&](const Row& row) -> Status {
+      [&](const Row& row) {
         speedups.push_back(row.Real(0));
         places.emplace_back(row.Id(1), row.Int(2));
-        return {};
       },
       run.value(), best.task.value()));
   Status read;
@@ -153,10 +152,7 @@ Status NumberWithinRun(Database& db, RunId run, std::vector<BestRow>& rows) {
   for (BestRow& row : rows)
     if (row.number > 0) by_ord.emplace(row.number, &row);
   uint64_t counted_to = 0, number = 0;
-  const auto add = [&](const Row& row) -> Status {
-    number += row.Id(0);
-    return {};
-  };
+  const auto add = [&](const Row& row) { number += row.Id(0); };
   for (const auto& [ord, row] : by_ord) {
     RETURN_IF_ERROR(
         db.Each("SELECT count(*) FROM evaluations INDEXED BY evaluations_in_order "
@@ -176,11 +172,10 @@ Result<std::vector<BestRow>> CountOutcomes(Database& db, RunId run, const TaskId
       "SELECT task, outcome, count(*) FROM evaluations WHERE run = ?1 AND task IN (SELECT DISTINCT "
       "task FROM evaluations WHERE run = ?1 AND task > ?2 ORDER BY task LIMIT ?3) "
       "GROUP BY task, outcome ORDER BY task, outcome",
-      [&](const Row& row) -> Status {
+      [&](const Row& row) {
         TaskId task(row.Text(0));
         if (rows.empty() || rows.back().task != task) rows.push_back({.task = std::move(task)});
         rows.back().outcomes.push_back({row.Text(1), row.Int(2)});
-        return {};
       },
       run.value(), after.value(), count + 1));
   return rows;
@@ -370,11 +365,10 @@ Result<ClientReply> JobOf(Database& db, const QueryStore& query) {
   RETURN_IF_ERROR(db.Each(
       "SELECT attempt, worker, device, kind, why, ended_at_ms, candidate FROM failed_attempts "
       "WHERE job = ? ORDER BY ord DESC LIMIT ?",
-      [&](const Row& row) -> Status {
+      [&](const Row& row) {
         status.failed.push_back({static_cast<uint32_t>(row.Int(0)), row.Text(1), row.Text(2),
                                  static_cast<InfrastructureKind>(row.Int(3)), row.Text(4),
                                  row.Int(5), static_cast<int32_t>(row.Int(6))});
-        return {};
       },
       id.value(), uint64_t{kMostFailed}));
   std::ranges::reverse(status.failed);
@@ -397,11 +391,7 @@ Result<JobList> EndedJobsOf(Database& db, const ListJobs& ask, const std::string
   RETURN_IF_ERROR(db.Each(
       "SELECT job, key FROM jobs WHERE key >= '' AND (?1 = '' OR tenant = ?1) "
       "AND job NOT IN (SELECT job FROM jobs WHERE state < 2)",
-      [&](const Row& row) -> Status {
-        page.Offer(JobId(row.Id(0)), row.Text(1));
-        return {};
-      },
-      tenant));
+      [&](const Row& row) { page.Offer(JobId(row.Id(0)), row.Text(1)); }, tenant));
   return page.Read([&](const GetJob& job) { return JobOf(db, {.call = {.request = job}}); });
 }
 
@@ -472,10 +462,9 @@ Result<StepsPage> StepsOf(Database& db, const AskSteps& ask) {
   RETURN_IF_ERROR(db.Each(
       "SELECT records.job, place, size FROM records JOIN jobs USING (job) "
       "WHERE run = ? AND grp = ? AND episode = ? AND place >= ? ORDER BY place LIMIT ?",
-      [&](const Row& row) -> Status {
+      [&](const Row& row) {
         bytes += row.Id(2);
         if (places.empty() || bytes <= kPageBytes) places.emplace_back(row.Id(0), row.Int(1));
-        return {};
       },
       ask.id.run.value(), ask.id.group.value(), ask.id.episode, ask.first, kMaxSteps));
   for (const auto& [job, place] : places) {
@@ -512,14 +501,8 @@ Result<std::string> PayloadOf(Database& db, const Row& stored) {
   ASSIGN_OR_RETURN(Trajectory trajectory,
                    ReadPayload<Trajectory>(stored, "the trajectory of job " + stored.Text(3)));
   if (!trajectory.left_out) return stored.Text(0);  // of release 0.1
-  uint64_t bytes = 0;
-  RETURN_IF_ERROR(db.Each(
-      "SELECT sum(size) FROM records WHERE job = ?",
-      [&](const Row& row) -> Status {
-        bytes = row.Id(0);
-        return {};
-      },
-      job));
+  ASSIGN_OR_RETURN(const auto bytes,
+                   db.Find<uint64_t>("SELECT sum(size) FROM records WHERE job = ?", job));
   if (bytes > kInlineBytes) {
     // Dynamic sampling compares a group's rewards before the learner fetches any steps.
     Result<std::vector<TurnScore>> scores = ReadTurnScores(db, job);

@@ -248,13 +248,10 @@ Status ReadList(Database& db, int64_t task_row, std::map<int64_t, TaskPtr>& task
     ASSIGN_OR_RETURN(Task read, ReadTask(db, task_row));
     job.added.task = task = std::make_shared<const NumberedTask>(NumberedTask{0, std::move(read)});
   }
-  return db.Each(
-      "SELECT place FROM records WHERE job = ? AND place >= 0 ORDER BY place",
-      [&](const Row& row) -> Status {
-        job.judged.push_back(static_cast<uint32_t>(row.Int(0)));
-        return {};
-      },
-      job.added.job.value());
+  ASSIGN_OR_RETURN(job.judged, db.Column<uint32_t>("SELECT place FROM records WHERE job = ? "
+                                                   "AND place >= 0 ORDER BY place",
+                                                   job.added.job.value()));
+  return {};
 }
 
 Status ReadJobs(Database& db, Snapshot& snapshot) {
@@ -266,7 +263,7 @@ Status ReadJobs(Database& db, Snapshot& snapshot) {
       "jobs "
       "WHERE state < 2 "
       "ORDER BY job",
-      [&](const Row& row) -> Status {
+      [&](const Row& row) {
         const auto count = [&](int column) { return static_cast<uint32_t>(row.Int(column)); };
         JobSnapshot job;
         const JobId id(row.Id(0));
@@ -291,15 +288,13 @@ Status ReadJobs(Database& db, Snapshot& snapshot) {
                        WorkerId(row.Text(23))};
         snapshot.jobs.push_back(std::move(job));
         rows.push_back(row.Int(24));
-        return {};
       }));
   std::map<int64_t, TaskPtr> tasks;
   for (size_t i = 0; i < rows.size(); ++i)
     if (std::holds_alternative<EvaluationPlan>(snapshot.jobs[i].added.plan))
       RETURN_IF_ERROR(ReadList(db, rows[i], tasks, snapshot.jobs[i]));
-  return db.Each("SELECT key, job FROM jobs WHERE key >= ''", [&](const Row& row) -> Status {
+  return db.Each("SELECT key, job FROM jobs WHERE key >= ''", [&](const Row& row) {
     snapshot.evaluation_keys.emplace_hint(snapshot.evaluation_keys.end(), row.Text(0), row.Id(1));
-    return {};
   });
 }
 
@@ -312,53 +307,14 @@ Status CountJobs(Database& db, Snapshot& snapshot) {
               "FROM jobs WHERE job IN ("
               "SELECT job FROM jobs WHERE key >= '' UNION ALL "
               "SELECT job FROM jobs WHERE finalist_of IN (SELECT run FROM runs))",
-              [&](const Row& row) -> Status {
+              [&](const Row& row) {
                 counts.finished += row.Int(0);
                 counts.cancelled += row.Int(1);
-                return {};
               }));
   for (const JobSnapshot& job : snapshot.jobs)
     ++(job.changed.state == JobState::kQueued ? counts.queued : counts.leased);
   counts.submitted = counts.queued + counts.leased + counts.finished + counts.cancelled;
   return {};
-}
-
-Result<Snapshot> ReadAll(Database& database) {
-  Snapshot snapshot;
-  ASSIGN_OR_RETURN(snapshot.highest, ReadHighest(database));
-  RETURN_IF_ERROR(ReadRuns(database, snapshot));
-  RETURN_IF_ERROR(ReadJobs(database, snapshot));
-  RETURN_IF_ERROR(CountJobs(database, snapshot));
-  RETURN_IF_ERROR(
-      database.Each("SELECT incarnation, peer, took_over FROM learners ORDER BY incarnation",
-                    [&](const Row& row) -> Status {
-                      snapshot.learners.push_back({row.Id(0), row.Text(1), row.Int(2) != 0});
-                      return {};
-                    }));
-  RETURN_IF_ERROR(database.Each("SELECT * FROM tenants", [&](const Row& row) -> Status {
-    snapshot.quotas[row.Text(0)] = {static_cast<uint32_t>(row.Int(1)), row.Int(2), row.Int(3),
-                                    row.Int(4)};
-    if (!row.Null(5)) snapshot.quotas[row.Text(0)].max_priority = static_cast<Priority>(row.Int(5));
-    return {};
-  }));
-  RETURN_IF_ERROR(database.Each("SELECT what, by_hand, why, since_ms FROM cordons ORDER BY what",
-                                [&](const Row& row) -> Status {
-                                  snapshot.cordons.push_back(
-                                      {row.Text(0), false, row.Int(1) != 0, row.Text(2), row.Int(3),
-                                       row.Int(1) == kByGpuFault || IsStoredGpuFault(row.Text(2))});
-                                  return {};
-                                }));
-  RETURN_IF_ERROR(
-      database.Each("SELECT scope, model FROM model_pins", [&](const Row& row) -> Status {
-        snapshot.model_pins[row.Text(0)] = row.Text(1);
-        return {};
-      }));
-  RETURN_IF_ERROR(
-      database.Each("SELECT tenant, seconds FROM gpu_time", [&](const Row& row) -> Status {
-        snapshot.gpu_seconds[row.Text(0)] = row.Real(1);
-        return {};
-      }));
-  return snapshot;
 }
 
 }  // namespace
@@ -381,20 +337,47 @@ Result<HighestNumbers> ReadHighest(Database& database) {
       "(SELECT max(job) FROM jobs), (SELECT value FROM meta WHERE key = 'last_job'), "
       "(SELECT max(incarnation) FROM learners), (SELECT value FROM meta WHERE key = "
       "'lost_learner')",
-      [&](const Row& row) -> Status {
+      [&](const Row& row) {
         highest = {std::max(row.Id(0), row.Id(1)), std::max(row.Id(2), row.Id(3)),
                    std::max(row.Id(4), row.Id(5))};
-        return {};
       }));
   return highest;
 }
 
-Result<Snapshot> ReadSnapshotInTransaction(Database& database) { return ReadAll(database); }
+Result<Snapshot> ReadSnapshotInTransaction(Database& database) {
+  Snapshot snapshot;
+  ASSIGN_OR_RETURN(snapshot.highest, ReadHighest(database));
+  RETURN_IF_ERROR(ReadRuns(database, snapshot));
+  RETURN_IF_ERROR(ReadJobs(database, snapshot));
+  RETURN_IF_ERROR(CountJobs(database, snapshot));
+  RETURN_IF_ERROR(
+      database.Each("SELECT incarnation, peer, took_over FROM learners ORDER BY incarnation",
+                    [&](const Row& row) {
+                      snapshot.learners.push_back({row.Id(0), row.Text(1), row.Int(2) != 0});
+                    }));
+  RETURN_IF_ERROR(database.Each("SELECT * FROM tenants", [&](const Row& row) {
+    snapshot.quotas[row.Text(0)] = {static_cast<uint32_t>(row.Int(1)), row.Int(2), row.Int(3),
+                                    row.Int(4)};
+    if (!row.Null(5)) snapshot.quotas[row.Text(0)].max_priority = static_cast<Priority>(row.Int(5));
+  }));
+  RETURN_IF_ERROR(database.Each(
+      "SELECT what, by_hand, why, since_ms FROM cordons ORDER BY what", [&](const Row& row) {
+        snapshot.cordons.push_back({row.Text(0), false, row.Int(1) != 0, row.Text(2), row.Int(3),
+                                    row.Int(1) == kByGpuFault || IsStoredGpuFault(row.Text(2))});
+      }));
+  RETURN_IF_ERROR(database.Each("SELECT scope, model FROM model_pins", [&](const Row& row) {
+    snapshot.model_pins[row.Text(0)] = row.Text(1);
+  }));
+  RETURN_IF_ERROR(database.Each("SELECT tenant, seconds FROM gpu_time", [&](const Row& row) {
+    snapshot.gpu_seconds[row.Text(0)] = row.Real(1);
+  }));
+  return snapshot;
+}
 
 Result<Snapshot> ReadSnapshot(Database& database) {
   // One transaction, or each of very many reads would lock the file for itself.
   RETURN_IF_ERROR(database.Execute("BEGIN"));
-  Result<Snapshot> snapshot = ReadAll(database);
+  Result<Snapshot> snapshot = ReadSnapshotInTransaction(database);
   RETURN_IF_ERROR(database.Execute("COMMIT"));
   return snapshot;
 }

@@ -43,37 +43,31 @@ Status ReadCounters(Database& db, RunSnapshot& run, JobCounts& jobs) {
   RETURN_IF_ERROR(db.Each(
       "SELECT count(*), count(*) FILTER (WHERE outcome = ?), count(*) FILTER (WHERE outcome = ?) "
       "FROM evaluations WHERE run = ?",
-      [&](const Row& row) -> Status {
+      [&](const Row& row) {
         counters.finished_evaluations = row.Int(0);
         counters.correct_evaluations = row.Int(1);
         counters.infrastructure_evaluations = row.Int(2);
-        return {};
       },
       OutcomeName(Correct{}), OutcomeName(Infrastructure{}), id));
   RETURN_IF_ERROR(db.Each(
       "SELECT speedup, task FROM evaluations WHERE run = ? AND outcome = 'correct' AND speedup > 0 "
       "ORDER BY speedup DESC, ord LIMIT 1",
-      [&](const Row& row) -> Status {
+      [&](const Row& row) {
         counters.best_speedup = row.Real(0);
         counters.best_task = TaskId(row.Text(1));
-        return {};
       },
       id));
-  RETURN_IF_ERROR(db.Each(
-      "SELECT count(*) FROM trajectories WHERE run = ? AND grp < ?",
-      [&](const Row& row) -> Status {
-        counters.trajectories = row.Int(0);
-        return {};
-      },
-      id, kFirstValidationGroup));
+  ASSIGN_OR_RETURN(const auto trajectories,
+                   db.Find("SELECT count(*) FROM trajectories WHERE run = ? AND grp < ?", id,
+                           kFirstValidationGroup));
+  counters.trajectories = trajectories.value_or(0);
   return db.Each(
       "SELECT sum(masked_evaluations) FILTER (WHERE grp < ?), count(*) FILTER (WHERE state = 2), "
       "count(*) FILTER (WHERE state = 3) FROM jobs WHERE run = ?",
-      [&](const Row& row) -> Status {
+      [&](const Row& row) {
         counters.masked_evaluations = row.Int(0);
         jobs.finished += row.Int(1);
         jobs.cancelled += row.Int(2);
-        return {};
       },
       kFirstValidationGroup, id);
 }
@@ -83,16 +77,14 @@ Status ReadLine(Database& db, RunSnapshot& run) {
   RETURN_IF_ERROR(db.Each(
       "SELECT incarnation, from_incarnation, from_step FROM forks WHERE run = ? "
       "ORDER BY incarnation",
-      [&](const Row& row) -> Status {
+      [&](const Row& row) {
         run.forks.push_back({run.added.run, {row.Id(1), row.Id(2)}, row.Id(0)});
-        return {};
       },
       id));
   return db.Each(
       "SELECT incarnation, step FROM checkpoints WHERE run = ? ORDER BY incarnation, step",
-      [&](const Row& row) -> Status {
+      [&](const Row& row) {
         run.checkpoints.push_back({row.Id(0), row.Id(1)});
-        return {};
       },
       id);
 }
@@ -103,10 +95,7 @@ Status ReadTrends(Database& db, RunSnapshot& run) {
   return db.Each(
       "SELECT task, reward FROM evaluations INDEXED BY evaluations_in_order "
       "WHERE run = ? AND outcome != ? ORDER BY ord",
-      [&](const Row& row) -> Status {
-        run.trends[TaskId(row.Text(0))].Add(row.Real(1), spec.algorithm);
-        return {};
-      },
+      [&](const Row& row) { run.trends[TaskId(row.Text(0))].Add(row.Real(1), spec.algorithm); },
       run.added.run.value(), OutcomeName(Infrastructure{}));
 }
 
@@ -195,18 +184,12 @@ Result<RunSpec> ReadSpec(Database& db, RunId run) {
 }
 
 Result<std::string> ReadRunTenant(Database& db, RunId run) {
-  std::string tenant;
-  RETURN_IF_ERROR(db.Each(
-      "SELECT tenant FROM deleted_runs WHERE run = ?",
-      [&](const Row& row) -> Status {
-        tenant = row.Text(0);
-        return {};
-      },
-      run.value()));
+  ASSIGN_OR_RETURN(auto tenant, db.Find<std::string>(
+                                    "SELECT tenant FROM deleted_runs WHERE run = ?", run.value()));
   RETURN_IF_ERROR(UnlessBroken(ReadSpec(db, run).map([&](const RunSpec& spec) {
     if (spec != RunSpec()) tenant = TenantOf(spec.claim);
   })));
-  return tenant;
+  return tenant.value_or("");
 }
 
 Status ReadRuns(Database& db, Snapshot& snapshot) {
@@ -214,7 +197,7 @@ Status ReadRuns(Database& db, Snapshot& snapshot) {
       "SELECT run, key, started_at_ms, state, device, admitted_evaluations, next_group, "
       "ended_at_ms, problem, priority, paused, tokens, cost, calls, cut_off_replies, supervised, "
       "owner FROM runs ORDER BY run",
-      [&](const Row& row) -> Status {
+      [&](const Row& row) {
         RunSnapshot run;
         const RunId id(row.Id(0));
         run.added = {id, row.Text(1), {}, row.Int(2), {}, row.Text(16)};
@@ -251,7 +234,6 @@ Status ReadRuns(Database& db, Snapshot& snapshot) {
           (void)FromJson(progress["skipped_samples"], run.changed.skipped_samples);
         (void)FromJson(progress, run.changed.supervised);
         snapshot.runs.push_back(std::move(run));
-        return {};
       }));
   for (RunSnapshot& run : snapshot.runs) {
     RETURN_IF_ERROR(run.changed.live() ? ReadLiveRun(db, run, snapshot.counts)

@@ -117,10 +117,9 @@ class TrainingSampleReader {
     return db_.Each(
         "SELECT turn, outcome, speedup, reward FROM evaluations "
         "WHERE job = ? AND place IS NOT NULL ORDER BY place",
-        [&](const Row& row) -> Status {
+        [&](const Row& row) {
           sample.turns.push_back(EvaluatedTurn(static_cast<uint32_t>(row.Int(0)), row.Text(1),
                                                row.Real(2), row.Real(3)));
-          return {};
         },
         job);
   }

@@ -30,12 +30,9 @@ std::string_view TenantOfScoreKey(std::string_view key) {
 // Returns the newest first.
 Result<std::vector<StoredScore>> FindScores(Database& db) {
   std::vector<StoredScore> scores;
-  RETURN_IF_ERROR(
-      db.Each("SELECT key, value FROM meta WHERE key >= 'score:' AND key < 'score;' ORDER BY value",
-              [&](const Row& row) -> Status {
-                scores.push_back({.key = row.Text(0), .place = row.Int(1)});
-                return {};
-              }));
+  RETURN_IF_ERROR(db.Each(
+      "SELECT key, value FROM meta WHERE key >= 'score:' AND key < 'score;' ORDER BY value",
+      [&](const Row& row) { scores.push_back({.key = row.Text(0), .place = row.Int(1)}); }));
   return scores;
 }
 

@@ -20,10 +20,7 @@ tl::unexpected<Error> DamagedPack() {
 template <typename Key>
 Result<TaskPack> SelectPack(Database& db, const char* sql, const Key& key) {
   TaskPack pack;
-  const auto take = [&](const Row& row) -> Status {
-    pack = {row.Text(0), row.Id(1), row.Text(2)};
-    return {};
-  };
+  const auto take = [&](const Row& row) { pack = {row.Text(0), row.Id(1), row.Text(2)}; };
   RETURN_IF_ERROR(db.Each(sql, take, key));
   return pack;
 }

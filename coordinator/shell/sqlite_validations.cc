@@ -50,13 +50,12 @@ Status WriteEstimates(Database& db, RunId run, uint32_t round,
 Status ReadFigures(Database& db, RunId run, uint32_t round, ValidationEstimates& estimates) {
   return db.Each(
       "SELECT name, at, value, low, high FROM validation_figures WHERE run = ? AND number = ?",
-      [&](const Row& row) -> Status {
+      [&](const Row& row) {
         const std::string stored_name = row.Text(0);
         for (const auto& [name, member] : kStoredFigures)
           if (stored_name == name)
             estimates.*member = ScoreFigure{
                 .at = row.Real(1), .value = row.Real(2), .low = row.Real(3), .high = row.Real(4)};
-        return {};
       },
       run.value(), round);
 }
@@ -123,13 +122,11 @@ Result<std::vector<ValidationRound>> ReadValidations(Database& db, RunId run) {
   // A round's jobs hold its device model. One that has no job yet has that of the round before it.
   std::string model;
   for (ValidationRound& round : rounds) {
-    const auto read = [&](const Row& row) -> Status {
-      model = row.Text(0);
-      return {};
-    };
-    RETURN_IF_ERROR(db.Each("SELECT model FROM jobs WHERE run = ? AND grp = ? AND episode = 0",
-                            read, run.value(), ValidationGroup(round.number, 0).value()));
-    round.device_model = model;
+    ASSIGN_OR_RETURN(const auto own,
+                     db.Find<std::string>("SELECT model FROM jobs WHERE run = ? "
+                                          "AND grp = ? AND episode = 0",
+                                          run.value(), ValidationGroup(round.number, 0).value()));
+    round.device_model = model = own.value_or(model);
   }
   return rounds;
 }
@@ -147,7 +144,7 @@ Status WriteValidationSamples(Database& db, const StepsAccepted& record) {
 Result<std::vector<StoredSample>> ReadValidationSamples(Database& db,
                                                         const GetValidationSamples& request) {
   std::vector<StoredSample> samples;
-  const auto add = [&](const Row& row) -> Status {
+  const auto add = [&](const Row& row) {
     samples.push_back({.sample = {.task = TaskId(row.Text(4)),
                                   .group = GroupId(row.Id(1)),
                                   .episode = static_cast<uint32_t>(row.Int(2)),
@@ -161,7 +158,6 @@ Result<std::vector<StoredSample>> ReadValidationSamples(Database& db,
                                   .compile_us = row.Real(11)},
                        .job = JobId(row.Id(12)),
                        .step = static_cast<uint32_t>(row.Int(13))});
-    return {};
   };
   // SQLite would read a larger offset as a negative one, and skip nothing.
   if (request.first > kNoLimitOfRows) return samples;
@@ -179,13 +175,8 @@ Result<std::vector<StoredSample>> ReadValidationSamples(Database& db,
 }
 
 Result<bool> HasReportedValidationKernel(Database& db, JobId job) {
-  bool reported = false;
-  const auto found = [&](const Row&) -> Status {
-    reported = true;
-    return {};
-  };
-  RETURN_IF_ERROR(db.Each(kReportedEpisode, found, job.value()));
-  return reported;
+  ASSIGN_OR_RETURN(const auto found, db.Find(kReportedEpisode, job.value()));
+  return found.has_value();
 }
 
 }  // namespace warpsmith

@@ -1,7 +1,6 @@
 #include "coordinator/shell/step_pruner.h"
 
 #include <algorithm>
-#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -53,14 +52,10 @@ Result<bool> StepPruner::IsExpendable(Database& db, uint64_t run, uint64_t job) 
   ASSIGN_OR_RETURN(const bool is_reported, HasReportedValidationKernel(db, JobId(job)));
   if (is_reported) return false;
   ASSIGN_OR_RETURN(const ArchiveSettings settings, SettingsOf(db, RunId(run)));
-  bool improves = false;
-  const auto found = [&](const Row&) -> Status {
-    improves = true;
-    return {};
-  };
-  if (ArchiveSizeOf(settings.policy) > 0 && ContinuesFromArchive(settings.policy))
-    RETURN_IF_ERROR(db.Each(kImprovingEpisode, found, job));
-  if (improves) return false;
+  if (ArchiveSizeOf(settings.policy) > 0 && ContinuesFromArchive(settings.policy)) {
+    ASSIGN_OR_RETURN(const auto improves, db.Find(kImprovingEpisode, job));
+    if (improves) return false;
+  }
   ASSIGN_OR_RETURN(const bool is_needed, IsInUsedArchive(db, RunId(run), JobId(job)));
   return !is_needed;
 }
@@ -68,12 +63,7 @@ Result<bool> StepPruner::IsExpendable(Database& db, uint64_t run, uint64_t job) 
 Result<bool> StepPruner::IsInUsedArchive(Database& db, RunId run, JobId episode) {
   std::vector<RunId> readers = {run};
   RETURN_IF_ERROR(db.Each(
-      kLaterUnendedRuns,
-      [&](const Row& row) -> Status {
-        readers.emplace_back(row.Id(0));
-        return {};
-      },
-      run.value()));
+      kLaterUnendedRuns, [&](const Row& row) { readers.emplace_back(row.Id(0)); }, run.value()));
   for (const RunId reader : readers) {
     ASSIGN_OR_RETURN(ArchiveSettings settings, SettingsOf(db, reader));
     if (ArchiveSizeOf(settings.policy) == 0) continue;
@@ -106,11 +96,8 @@ Result<int64_t> StepPruner::PruneSlice(Database& db, int64_t after, int64_t limi
   std::vector<std::pair<int64_t, uint64_t>> records;
   RETURN_IF_ERROR(db.Each(
       "SELECT record, job FROM records WHERE record > ? ORDER BY record LIMIT ?",
-      [&](const Row& row) -> Status {
-        records.emplace_back(row.Int(0), row.Id(1));
-        return {};
-      },
-      after, kRecordsPerSlice));
+      [&](const Row& row) { records.emplace_back(row.Int(0), row.Id(1)); }, after,
+      kRecordsPerSlice));
   const double kept_fraction = static_cast<double>(limit_bytes) / static_cast<double>(used_bytes_);
   std::set<uint64_t> visited;
   for (const auto& [record, job] : records) {

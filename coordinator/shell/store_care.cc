@@ -49,12 +49,8 @@ struct Unfinished {
 };
 
 Result<int64_t> FormatOf(Database& database, const fs::path& file) {
-  int64_t format = 0;
-  RETURN_IF_ERROR(database.Each("PRAGMA user_version", [&](const Row& row) -> Status {
-    format = row.Int(0);
-    return {};
-  }));
-  if (format >= 1 && format <= kSchemaVersion) return format;
+  ASSIGN_OR_RETURN(const auto format, database.Find("PRAGMA user_version"));
+  if (format >= 1 && format <= kSchemaVersion) return *format;
   return Fail(
       ErrorCode::kInvalidInput,
       fmt::format("{} is not a coordinator's store, or is from a later release", file.string()));
@@ -63,10 +59,9 @@ Result<int64_t> FormatOf(Database& database, const fs::path& file) {
 template <typename Message>
 Status CheckPayloads(Database& database, const std::string& table, const auto& damaged) {
   const std::string sql = "SELECT payload, checksum, run FROM " + table;
-  return database.Each(sql.c_str(), [&](const Row& row) -> Status {
+  return database.Each(sql.c_str(), [&](const Row& row) {
     if (!ReadPayload<Message>(row, table))
       damaged(fmt::format("one of the {} of run {}", table, row.Id(2)));
-    return {};
   });
 }
 
@@ -143,9 +138,8 @@ Status CheckStore(const fs::path& file) {
   ASSIGN_OR_RETURN(const auto database, Database::Open(file.string(), true));
   ASSIGN_OR_RETURN(const int64_t format, FormatOf(*database, file));
   std::string problems;
-  RETURN_IF_ERROR(database->Each("PRAGMA integrity_check(10)", [&](const Row& row) -> Status {
+  RETURN_IF_ERROR(database->Each("PRAGMA integrity_check(10)", [&](const Row& row) {
     if (row.Text(0) != "ok") problems += "\n  " + row.Text(0);
-    return {};
   }));
   size_t broken = 0;
   const auto damaged = [&](const std::string& what) {
@@ -154,17 +148,14 @@ Status CheckStore(const fs::path& file) {
   // Each is read inside the statement that lists it, and so as of one moment: what a coordinator
   // deletes meanwhile is not missing.
   if (format >= kFirstWithRecords)
-    RETURN_IF_ERROR(database->Each("SELECT job, place FROM records", [&](const Row& row) -> Status {
+    RETURN_IF_ERROR(database->Each("SELECT job, place FROM records", [&](const Row& row) {
       if (!ReadRecord(*database, row.Id(0), row.Int(1)))
         damaged(fmt::format("the record of job {}, index {}", row.Id(0), row.Int(1)));
-      return {};
     }));
   if (format >= kFirstWithTasks)
-    RETURN_IF_ERROR(
-        database->Each("SELECT task, digest, payload FROM tasks", [&](const Row& row) -> Status {
-          if (Sha256Hex(row.Text(2)) != row.Text(1)) damaged(fmt::format("task {}", row.Int(0)));
-          return {};
-        }));
+    RETURN_IF_ERROR(database->Each("SELECT task, digest, payload FROM tasks", [&](const Row& row) {
+      if (Sha256Hex(row.Text(2)) != row.Text(1)) damaged(fmt::format("task {}", row.Int(0)));
+    }));
   if (format >= kFirstWithChecksums) {
     RETURN_IF_ERROR(CheckPayloads<RunSpec>(*database, "specs", damaged));
     RETURN_IF_ERROR(CheckPayloads<RunSpec>(*database, "summaries", damaged));
@@ -172,9 +163,8 @@ Status CheckStore(const fs::path& file) {
     RETURN_IF_ERROR(CheckPayloads<CheckpointDurable>(*database, "checkpoints", damaged));
   }
   if (format >= kFirstWithTaskPacks)
-    RETURN_IF_ERROR(database->Each("SELECT pack FROM task_packs", [&](const Row& row) -> Status {
+    RETURN_IF_ERROR(database->Each("SELECT pack FROM task_packs", [&](const Row& row) {
       if (!ReadTaskPack(*database, row.Int(0))) damaged(fmt::format("task pack {}", row.Int(0)));
-      return {};
     }));
   if (broken > 10) problems += fmt::format("\n  and {} more", broken - 10);
   if (problems.empty()) return {};

@@ -56,7 +56,7 @@ Status WriteStoreIdentity(const std::filesystem::path& directory, const StoreIde
 
 Result<StoreMeta> ReadStoreMeta(Database& database) {
   StoreMeta meta;
-  RETURN_IF_ERROR(database.Each("SELECT key, value FROM meta", [&](const Row& row) -> Status {
+  RETURN_IF_ERROR(database.Each("SELECT key, value FROM meta", [&](const Row& row) {
     if (row.Text(0) == "epoch") meta.identity.epoch = row.Id(1);
     if (row.Text(0) == "cluster") meta.identity.cluster = row.Text(1);
     // PostgreSQL's values are integers, so the name is in the key there.
@@ -65,7 +65,6 @@ Result<StoreMeta> ReadStoreMeta(Database& database) {
     if (row.Text(0) == "lost_epoch") meta.lost.epoch = row.Id(1);
     if (row.Text(0) == "lost_learner") meta.lost.learner = row.Id(1);
     if (row.Text(0) == "backup") meta.backup = true;
-    return {};
   }));
   return meta;
 }

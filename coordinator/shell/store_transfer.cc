@@ -36,9 +36,8 @@ Result<CopiedTables> TablesOfCurrentFormat() {
   RETURN_IF_ERROR(empty->Each(
       "SELECT t.name, c.name, c.type FROM sqlite_master AS t, pragma_table_info(t.name) AS c "
       "WHERE t.type = 'table' AND t.name != 'meta' ORDER BY t.name, c.cid",
-      [&](const Row& row) -> Status {
+      [&](const Row& row) {
         tables[row.Text(0)].push_back({row.Text(1), types.at(row.Text(2))});
-        return {};
       }));
   return tables;
 }

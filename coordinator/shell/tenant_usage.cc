@@ -13,16 +13,14 @@ constexpr int kRecordsCountedPerCall = 16384;
 
 Status TenantUsage::ReadRunsIfChanged(Database& db) {
   std::pair<int64_t, int64_t> seen;
-  RETURN_IF_ERROR(db.Each("SELECT count(*), max(run) FROM runs", [&](const Row& row) -> Status {
+  RETURN_IF_ERROR(db.Each("SELECT count(*), max(run) FROM runs", [&](const Row& row) {
     seen = {row.Int(0), row.Int(1)};
-    return {};
   }));
   if (seen == runs_seen_) return {};
   std::map<uint64_t, Run> runs;
-  RETURN_IF_ERROR(db.Each("SELECT run, key FROM runs", [&](const Row& row) -> Status {
+  RETURN_IF_ERROR(db.Each("SELECT run, key FROM runs", [&](const Row& row) {
     const auto known = runs_.find(row.Id(0));
     runs[row.Id(0)] = {QualifierOf(row.Text(1)), known == runs_.end() ? 0 : known->second.bytes};
-    return {};
   }));
   runs_ = std::move(runs);
   runs_seen_ = seen;
@@ -46,11 +44,10 @@ Result<bool> TenantUsage::CatchUp(Database& db) {
   RETURN_IF_ERROR(db.Each(
       "SELECT record, size, (SELECT run FROM jobs WHERE job = records.job) FROM records "
       "WHERE record > ? ORDER BY record LIMIT ?",
-      [&](const Row& row) -> Status {
+      [&](const Row& row) {
         ++counted;
         last_record_ = row.Int(0);
         Add(row.Id(2), row.Int(1));
-        return {};
       },
       last_record_, kRecordsCountedPerCall));
   return counted < kRecordsCountedPerCall;
