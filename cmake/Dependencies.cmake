@@ -18,7 +18,6 @@ find_package(CURL REQUIRED)
 find_package(OpenSSL REQUIRED COMPONENTS Crypto SSL)
 find_package(GTest REQUIRED)
 find_package(benchmark REQUIRED)
-find_package(civetweb REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(zmq REQUIRED IMPORTED_TARGET libzmq)
 # Only the first configuration moves libzmq's -isystem flag to its include directories. The cached values keep the

@@ -1,12 +1,12 @@
 #include "policy/llm/model_client.h"
 
-#include <civetweb.h>
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 
-#include <array>
 #include <atomic>
+#include <thread>
 
+#include "common/net/http_listener.h"
 #include "common/runtime/bounded_queue.h"
 
 namespace warpsmith {
@@ -17,23 +17,19 @@ class HeldServer {
  public:
   // Without `slots`, the server has no route for its load.
   explicit HeldServer(std::optional<int> slots = {}) : slots_(slots) {
-    std::array<const char*, 5> options = {"listening_ports", "127.0.0.1:0", "num_threads", "80",
-                                          nullptr};
-    const mg_callbacks none{};
-    http_ = mg_start(&none, nullptr, options.data());
-    mg_set_request_handler(http_, "/", Serve, this);
+    ListeningSocket socket = ListenAt("127.0.0.1:0").value();
+    port_ = socket.port;
+    http_ = std::jthread([this, fd = std::move(socket.fd)](const std::stop_token& stop) mutable {
+      HttpListener(std::move(fd), {.max_connections = 80})
+          .ServeInThreads([this](const auto& request) { return Serve(request); }, stop);
+    });
   }
-  ~HeldServer() {
-    releases_.Close();
-    mg_stop(http_);
-  }
+  ~HeldServer() { releases_.Close(); }
   HeldServer(const HeldServer&) = delete;
   HeldServer& operator=(const HeldServer&) = delete;
 
   [[nodiscard]] Replica AsReplica() const {
-    mg_server_port port{};
-    mg_get_server_ports(http_, 1, &port);
-    return {.server = {.url = fmt::format("http://127.0.0.1:{}/v1", port.port)}};
+    return {.server = {.url = fmt::format("http://127.0.0.1:{}/v1", port_)}};
   }
   void AwaitRequests(int count) {
     for (int i = 0; i < count; ++i) ASSERT_TRUE(arrivals_.PopFor(std::chrono::minutes(1)));
@@ -44,22 +40,12 @@ class HeldServer {
   [[nodiscard]] int polls() const { return polls_; }
 
  private:
-  static int Serve(mg_connection* connection, void* self) {
-    auto& server = *static_cast<HeldServer*>(self);
-    const bool is_poll = std::string_view(mg_get_request_info(connection)->local_uri) == "/metrics";
-    std::array<char, 16> request{};
-    mg_read(connection, request.data(), request.size());
-    std::string body = R"({"error":{"message":"Generation is paused. Please retry."}})";
-    int status = 503;
-    if (is_poll || server.paused_for_-- <= 0) {
-      body = is_poll ? server.Gauges() : server.Complete();
-      status = body.empty() ? 404 : 200;
-    }
-    const std::string reply =
-        fmt::format("HTTP/1.1 {} -\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{}", status,
-                    body.size(), body);
-    mg_write(connection, reply.data(), reply.size());
-    return status;
+  HttpListener::Reply Serve(const HttpListener::Request& request) {
+    const bool is_poll = request.path == "/metrics";
+    if (!is_poll && paused_for_-- > 0)
+      return {503, R"({"error":{"message":"Generation is paused. Please retry."}})"};
+    const std::string body = is_poll ? Gauges() : Complete();
+    return {body.empty() ? 404 : 200, body};
   }
   std::string Gauges() {
     ++polls_;
@@ -79,7 +65,8 @@ class HeldServer {
   const std::optional<int> slots_;
   BoundedQueue<int> arrivals_{1000}, releases_{1000};
   std::atomic<int> open_ = 0, polls_ = 0, paused_for_ = 0;
-  mg_context* http_ = nullptr;
+  int port_ = 0;
+  std::jthread http_;
 };
 
 class ModelClientTest : public ::testing::Test {
