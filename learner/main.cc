@@ -1,11 +1,10 @@
 // warpsmith-learner: trains the policies of runs on the trajectories that a coordinator publishes.
-#include <iostream>
 #include <map>
 #include <memory>
 #include <string>
 
 #include "common/model/runs/policy_kind.h"
-#include "common/runtime/log.h"
+#include "common/runtime/service_main.h"
 #include "common/runtime/signals.h"
 #include "common/runtime/subprocess.h"
 #include "learner/engine/engine_trainer.h"
@@ -53,19 +52,11 @@ Result<TrainerPort> TrainerFor(const RunSpec& spec, const LearnerConfig& config)
 
 int main(int argc, char** argv) {
   using namespace warpsmith;
-  InitLog("learner");
-  LearnerConfig config;
-  const Result<ConfigAction> action = LoadConfig(argc, argv, &config);
-  if (!action) {
-    std::cerr << action.error().message << "\n";
-    return ExitStatus(action.error().code);
-  }
-  if (*action == ConfigAction::kPrinted) return 0;
-  RaiseLimitOfOpenFiles();  // shards of weights stay open
-  StopSignals signals;
-  const Status ended = RunLearnerProcess(
-      config, signals, [&](const RunSpec& spec) { return TrainerFor(spec, config); });
-  if (ended) return 0;
-  LogError("failed", {{"why", ended.error().message}});
-  return ExitStatus(ended.error().code);
+  return ServiceMain<LearnerConfig>(
+      "learner", argc, argv, LoadConfig, [](const LearnerConfig& config) {
+        RaiseLimitOfOpenFiles();  // shards of weights stay open
+        StopSignals signals;
+        return RunLearnerProcess(config, signals,
+                                 [&](const RunSpec& spec) { return TrainerFor(spec, config); });
+      });
 }

@@ -1,6 +1,5 @@
 // warpsmith-puller: loads the weights that the learner publishes into the model server beside it.
 #include <csignal>
-#include <iostream>
 #include <map>
 #include <mutex>
 #include <thread>
@@ -11,6 +10,7 @@
 #include "common/runtime/files.h"
 #include "common/runtime/keyring.h"
 #include "common/runtime/log.h"
+#include "common/runtime/service_main.h"
 #include "common/runtime/sha256.h"
 #include "common/runtime/subprocess.h"
 #include "common/serving/core/reply_json.h"
@@ -125,6 +125,8 @@ HttpListener::Reply Answer(const HttpListener::Request& request, const Replica& 
 
 // Returns only an error. The folder holds all state, so any signal may end the process.
 Status RunPuller(const PullerConfig& config) {
+  RaiseLimitOfOpenFiles();  // Shards of weights stay open during a pull.
+  (void)std::signal(SIGPIPE, SIG_IGN);
   ASSIGN_OR_RETURN(const ModelList models,
                    LoadModels(config.models, {.samples = false, .pulls_for = config.model}));
   ASSIGN_OR_RETURN(const ModelServer* model, FindModel(models, config.model));
@@ -215,17 +217,5 @@ Status RunPuller(const PullerConfig& config) {
 
 int main(int argc, char** argv) {
   using namespace warpsmith;
-  InitLog("puller");
-  PullerConfig config;
-  const Result<ConfigAction> action = LoadPullerConfig(argc, argv, &config);
-  if (!action) {
-    std::cerr << action.error().message << "\n";
-    return ExitStatus(action.error().code);
-  }
-  if (*action == ConfigAction::kPrinted) return 0;
-  RaiseLimitOfOpenFiles();  // Shards of weights stay open during a pull.
-  (void)std::signal(SIGPIPE, SIG_IGN);
-  const Error failure = RunPuller(config).error();
-  LogError("failed", {{"why", failure.message}});
-  return ExitStatus(failure.code);
+  return ServiceMain("puller", argc, argv, LoadPullerConfig, RunPuller);
 }

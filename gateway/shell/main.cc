@@ -1,11 +1,11 @@
 // warpsmith-gateway: verdicts and rewards over HTTP, from a coordinator's workers.
 #include <algorithm>
-#include <iostream>
 
 #include "common/client/client.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/runtime/log.h"
+#include "common/runtime/service_main.h"
 #include "common/runtime/signals.h"
 #include "common/suite/suite_file.h"
 #include "gateway/shell/config.h"
@@ -55,9 +55,9 @@ PollImport ImportsWith(int processes) {
   };
 }
 
-// `server` is the caller's, so that it outlives what `signals` calls.
-Status RunGateway(const GatewayConfig& config, StopSignals& signals,
-                  std::unique_ptr<Server>& server) {
+Status RunGateway(const GatewayConfig& config) {
+  std::unique_ptr<Server> server;  // It must outlive the callback of `signals`.
+  StopSignals signals;
   const auto suites =
       config.suites.empty() ? ShareDirectory() / "suites" : std::filesystem::path(config.suites);
   ASSIGN_OR_RETURN(auto transport, DialCoordinator(config.coordinator, config.keys));
@@ -83,19 +83,5 @@ Status RunGateway(const GatewayConfig& config, StopSignals& signals,
 
 int main(int argc, char** argv) {
   using namespace warpsmith;
-  InitLog("gateway");
-  GatewayConfig config;
-  const auto action = LoadGatewayConfig(argc, argv, &config);
-  if (!action) {
-    std::cerr << action.error().message << "\n";
-    return ExitStatus(action.error().code);
-  }
-  if (*action == ConfigAction::kPrinted) return 0;
-  std::unique_ptr<Server> server;
-  StopSignals signals;
-  if (const Status ran = RunGateway(config, signals, server); !ran) {
-    LogError("failed", {{"why", ran.error().message}});
-    return ExitStatus(ran.error().code);
-  }
-  return 0;
+  return ServiceMain("gateway", argc, argv, LoadGatewayConfig, RunGateway);
 }

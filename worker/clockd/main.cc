@@ -1,8 +1,8 @@
 // warpsmith-clockd: the one process that may change clocks of GPUs. One a host.
-#include <iostream>
 
 #include "common/runtime/files.h"
 #include "common/runtime/log.h"
+#include "common/runtime/service_main.h"
 #include "common/runtime/signals.h"
 #include "worker/clockd/config.h"
 #include "worker/clockd/server.h"
@@ -28,15 +28,5 @@ Status Run(const ClockdConfig& config) {
 
 int main(int argc, char** argv) {
   using namespace warpsmith;
-  InitLog("clockd");
-  ClockdConfig config;
-  const Result<ConfigAction> action = LoadConfig(argc, argv, &config);
-  if (!action) {
-    std::cerr << action.error().message << "\n";
-    return ExitStatus(action.error().code);
-  }
-  if (*action == ConfigAction::kPrinted) return 0;
-  const Status ended = Run(config);
-  if (!ended) LogError("failed", {{"why", ended.error().message}});
-  return ended ? 0 : ExitStatus(ended.error().code);
+  return ServiceMain<ClockdConfig>("clockd", argc, argv, LoadConfig, Run);
 }
