@@ -71,7 +71,7 @@ def _failure_of(status: Record) -> str:
 def _learner_outage(statuses: Iterable[Record]) -> str:
     """Returns why a run's learner is absent or blocked. Loading a model may take any time."""
     waits = (wait for status in statuses for wait in status.get("waits", []))
-    return next((wait["why"] for wait in waits if wait["reason"] == "learner"), "")
+    return next((wait["why"] for wait in waits if wait["reason"] in ("learner", "redis")), "")
 
 
 class Cluster:
