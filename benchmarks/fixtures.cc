@@ -39,11 +39,7 @@ Measurement GpuMeasurement(const Case& timed_case, Random& random) {
 }  // namespace
 
 const Suite& StarterSuite() {
-  static const Suite suite = [] {
-    auto loaded = LoadSuite(WARPSMITH_SUITES "/starter.yaml");
-    CHECK(loaded.has_value(), loaded.error().message);
-    return std::move(*loaded);
-  }();
+  static const Suite suite = Must(LoadSuite(WARPSMITH_SUITES "/starter.yaml"));
   return suite;
 }
 

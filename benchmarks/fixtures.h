@@ -3,9 +3,12 @@
 // so that it means the same after a record has changed its shape.
 #pragma once
 
+#include <fmt/format.h>
+
 #include <cstdint>
 #include <string>
 
+#include "common/base/result.h"
 #include "schema/coordinator.h"
 
 namespace warpsmith {
@@ -29,5 +32,15 @@ Trajectory GpuTrajectory(const TrajectoryId& id, const Task& task, int turns,
 // A run on the starter suite with groups of 16 episodes, 4 turns each, and a budget that no
 // benchmark reaches.
 RunSpec StarterRun(const std::string& policy = "random");
+
+// Returns the value, or ends the benchmark with the error's message.
+template <typename T>
+T Must(Result<T> result) {
+  if (!result) {
+    fmt::print(stderr, "{}\n", result.error().message);
+    std::exit(2);
+  }
+  if constexpr (!std::is_void_v<T>) return *std::move(result);
+}
 
 }  // namespace warpsmith

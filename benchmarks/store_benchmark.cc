@@ -13,7 +13,6 @@
 // writer's thread included. Files lie under TMPDIR. Counters, an iteration: `jobs`, `results`,
 // `evaluations`, `records`; `bytes` of the database when all is written.
 #include <benchmark/benchmark.h>
-#include <fmt/format.h>
 
 #include <condition_variable>
 #include <cstdlib>
@@ -34,20 +33,7 @@
 namespace warpsmith {
 namespace {
 
-template <typename T>
-T Must(Result<T> result) {
-  CHECK(result.has_value(), result.error().message);
-  return std::move(*result);
-}
-void Must(const Status& status) { CHECK(status.has_value(), status.error().message); }
-
-TempDirectory Folder() {
-  Result<TempDirectory> made = TempDirectory::Make("warpsmith-benchmark");
-  if (made) return *std::move(made);
-  fmt::print(stderr, "store_benchmark: {}; name a folder that can be written in TMPDIR\n",
-             made.error().message);
-  std::exit(2);
-}
+TempDirectory Folder() { return Must(TempDirectory::Make("warpsmith-benchmark")); }
 
 // What a core gave its store until it had so many results.
 struct Tape {

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/model/episodes/trajectory.h"
 #include "common/runtime/files.h"
 #include "common/runtime/log.h"
 #include "common/wire/json.h"

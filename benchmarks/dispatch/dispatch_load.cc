@@ -163,13 +163,6 @@ class Watched : public Transport {
   std::atomic<bool> welcomed_ = false;
 };
 
-template <typename T>
-T Must(Result<T> result) {
-  if (result) return std::move(*result);
-  fmt::print(stderr, "dispatch_load: {}\n", result.error().message);
-  std::exit(2);
-}
-
 std::unique_ptr<Transport> Connect(const Settings& settings, Role role) {
   const std::string word(ToString(role));
   std::optional<ClientKeys> keys;

@@ -28,12 +28,6 @@ using Figures = std::map<std::string, size_t>;
 
 const RunId kSizedRun(1);
 
-template <typename T>
-T ValueOf(Result<T> result) {
-  CHECK(result.has_value(), result.error().message);
-  return *std::move(result);
-}
-
 size_t HeapBytes() {
   const struct mallinfo2 heap = mallinfo2();
   return heap.uordblks + heap.hblkhd;
@@ -63,8 +57,8 @@ std::vector<Record> Receive(uint32_t number, const Steps& steps, Figures& sums, 
 // Returns the size of the closed store.
 size_t WriteStore(const std::filesystem::path& directory, std::vector<Record> records) {
   std::promise<void> stored;
-  auto store = ValueOf(SqliteStore::Open(directory, {}));
-  ValueOf(store->BeginEpoch());
+  auto store = Must(SqliteStore::Open(directory, {}));
+  Must(store->BeginEpoch());
   store->Start({.stored = [&](Stored) { stored.set_value(); },
                 .health = [](const StoreHealth& health) { CHECK(health.ok, health.problem); }});
   store->Write({1, std::move(records)});
@@ -78,13 +72,13 @@ std::vector<Trajectory> ReadBatch(Database& store, size_t episodes, Figures& sum
                                   Figures& maxima) {
   std::vector<Trajectory> batch;
   while (batch.size() < episodes)
-    for (const StreamEntry& entry : ValueOf(ReadStream(store, {kSizedRun, batch.size(), 1}))) {
+    for (const StreamEntry& entry : Must(ReadStream(store, {kSizedRun, batch.size(), 1}))) {
       sums["redis_bytes"] += entry.payload.size();
-      batch.push_back(ValueOf(Decode<Trajectory>(entry.payload)));
+      batch.push_back(Must(Decode<Trajectory>(entry.payload)));
     }
   for (StepsFetch fetch(batch, {}); !fetch.complete();)
     for (const AskSteps& ask : fetch.Due({})) {
-      StepsPage page = ValueOf(StepsOf(store, ask));
+      StepsPage page = Must(StepsOf(store, ask));
       const size_t bytes = Encode(FromCoordinator(CoordinatorToLearner(page))).size();
       CHECK(bytes <= kMaxMessageBytes, "a page of steps exceeds the message limit");
       maxima["largest_page_bytes"] = std::max(maxima["largest_page_bytes"], bytes);
@@ -97,7 +91,7 @@ std::vector<Trajectory> ReadBatch(Database& store, size_t episodes, Figures& sum
 void WriteUpdate(std::span<const Trajectory> batch, size_t heap_before, const std::string& path,
                  Figures& sums) {
   const std::vector<TokenSequence> sequences =
-      ValueOf(TokenSequences({.objective = Objective::kPpo}, batch));
+      Must(TokenSequences({.objective = Objective::kPpo}, batch));
   for (const TokenSequence& sequence : sequences)
     for (const TokenSample& sample : sequence.samples) sums["reply_tokens"] += sample.length;
   for (const Trajectory& episode : batch)
@@ -135,13 +129,13 @@ int MeasureSizes(int argc, char** argv) {
   Figures maxima;
   const RunSpec spec = StarterRun("trained_llm");
   std::vector<Record> records{RunAdded{kSizedRun, "key", spec}};
-  const TempDirectory folder = ValueOf(TempDirectory::Make("warpsmith-episode-sizes"));
+  const TempDirectory folder = Must(TempDirectory::Make("warpsmith-episode-sizes"));
   const size_t empty_store = WriteStore(folder.path() / "empty", records);
   for (uint32_t i = 0; i < episodes; ++i)
     std::ranges::move(Receive(i, LongEpisode(shape, i), sums, maxima), std::back_inserter(records));
   sums["stored_bytes"] = WriteStore(folder.path() / "full", std::move(records)) - empty_store;
 
-  auto store = ValueOf(Database::Open((folder.path() / "full/store.sqlite").string(), false));
+  auto store = Must(Database::Open((folder.path() / "full/store.sqlite").string(), false));
   CHECK(store->Execute("PRAGMA cache_size = 1").has_value(), "the cache is no part of a learner");
   const size_t heap_before = HeapBytes();
   const std::vector<Trajectory> batch = ReadBatch(*store, episodes, sums, maxima);

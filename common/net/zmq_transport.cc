@@ -18,6 +18,7 @@
 #include "common/base/check.h"
 #include "common/base/parse.h"
 #include "common/base/random.h"
+#include "common/base/text.h"
 #include "common/base/unique_fd.h"
 #include "common/net/key_revocation.h"
 #include "common/net/local_admission.h"
@@ -235,11 +236,7 @@ std::optional<PeerIdentity> IdentityFrom(zmq::message_t& message, std::string& p
   const char* user = ::zmq_msg_gets(message.handle(), "User-Id");
   if (user == nullptr) return std::nullopt;
   std::string_view rest = user;
-  const auto next = [&] {
-    const std::string_view word = rest.substr(0, rest.find('/'));
-    rest.remove_prefix(std::min(word.size() + 1, rest.size()));
-    return std::string(word);
-  };
+  const auto next = [&] { return std::string(TakeLine(rest, '/')); };
   const auto role = ParseRole(next());
   if (!role) return std::nullopt;
   PeerIdentity who{*role, next(), next()};

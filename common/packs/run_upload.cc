@@ -5,7 +5,6 @@
 
 #include "common/model/messages/weight.h"
 #include "common/model/runs/run_check.h"
-#include "common/model/tasks/task_packs.h"
 #include "common/packs/packing.h"
 #include "common/runtime/sha256.h"
 #include "common/wire/meaning.h"

@@ -154,12 +154,9 @@ Status RedisQueue::Connection::Dial(const std::string& address) {
 }
 
 Status RedisQueue::Connection::Authenticate() {
-  if (!options_.password.empty()) {
-    auto authenticated = options_.user.empty()
-                             ? Command({"AUTH", options_.password})
-                             : Command({"AUTH", options_.user, options_.password});
-    if (!authenticated) return tl::unexpected(authenticated.error());
-  }
+  if (options_.password.empty()) return {};
+  RETURN_IF_ERROR(options_.user.empty() ? Command({"AUTH", options_.password})
+                                        : Command({"AUTH", options_.user, options_.password}));
   return {};
 }
 

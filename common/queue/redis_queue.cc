@@ -123,8 +123,7 @@ RedisQueue::~RedisQueue() = default;
 
 // A write, because a server that answers may still be full, or no master.
 Status RedisQueue::Ping() {
-  auto reply = connection_->Command({"SET", "warpsmith:ping", "1", "EX", "60"});
-  if (!reply) return tl::unexpected(reply.error());
+  RETURN_IF_ERROR(connection_->Command({"SET", "warpsmith:ping", "1", "EX", "60"}));
   return {};
 }
 
@@ -157,8 +156,7 @@ Status RedisQueue::Publish(const std::string& stream, const std::vector<QueuedTr
       arguments.push_back(numbers[i - first]);
       arguments.push_back(batch[i].payload);
     }
-    auto reply = connection_->Script(kPublishScript, keys.all(), arguments);
-    if (!reply) return tl::unexpected(reply.error());
+    RETURN_IF_ERROR(connection_->Script(kPublishScript, keys.all(), arguments));
   }
   return {};
 }
@@ -170,8 +168,7 @@ Result<uint64_t> RedisQueue::End(const std::string& stream) {
 
 Status RedisQueue::Trim(const std::string& stream, uint64_t below) {
   const std::string number = std::to_string(below);
-  auto reply = connection_->Script(kTrimScript, Keys(stream).all(), {number});
-  if (!reply) return tl::unexpected(reply.error());
+  RETURN_IF_ERROR(connection_->Script(kTrimScript, Keys(stream).all(), {number}));
   return {};
 }
 
@@ -288,8 +285,7 @@ Status RedisQueue::SetAside(const std::string& stream, const QueuedTrajectory& i
 
 Status RedisQueue::Drop(const std::string& stream) {
   const Keys keys(stream);
-  auto reply = connection_->Command({"DEL", keys.stream, keys.held, keys.mark});
-  if (!reply) return tl::unexpected(reply.error());
+  RETURN_IF_ERROR(connection_->Command({"DEL", keys.stream, keys.held, keys.mark}));
   cursors_.erase(stream);
   return {};
 }

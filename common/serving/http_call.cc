@@ -25,13 +25,6 @@ CURL* NewEasyHandle() {
   return easy;
 }
 
-size_t AppendReply(char* bytes, size_t size, size_t count, void* to) {
-  auto& body = *static_cast<std::string*>(to);
-  if (body.size() > kMostCallBytes) return 0;  // This ends the transfer.
-  body.append(bytes, size * count);
-  return size * count;
-}
-
 int StopRequested(void* stop, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
   return static_cast<std::stop_token*>(stop)->stop_requested() ? 1 : 0;
 }
@@ -101,7 +94,8 @@ void HttpTransfer::AddHeader(const std::string& line) {
 
 Status ConnectTo(const HttpEndpoint& endpoint, Duration timeout) {
   std::string unused;
-  const HttpTransfer transfer(endpoint, endpoint.url, unused, timeout, AppendReply, &unused);
+  const HttpTransfer transfer(endpoint, endpoint.url, unused, timeout, AppendUpTo<kMostCallBytes>,
+                              &unused);
   curl_easy_setopt(transfer.easy(), CURLOPT_CONNECT_ONLY, 1L);
   const CURLcode code = curl_easy_perform(transfer.easy());
   if (code == CURLE_OK) return {};
@@ -111,8 +105,8 @@ Status ConnectTo(const HttpEndpoint& endpoint, Duration timeout) {
 Result<HttpResponse> CallHttp(const HttpEndpoint& endpoint, const std::string& path,
                               const std::string& body, Duration timeout, std::stop_token stop) {
   std::string received;
-  const HttpTransfer transfer(endpoint, UrlOfPath(endpoint, path), body, timeout, AppendReply,
-                              &received);
+  const HttpTransfer transfer(endpoint, UrlOfPath(endpoint, path), body, timeout,
+                              AppendUpTo<kMostCallBytes>, &received);
   curl_easy_setopt(transfer.easy(), CURLOPT_NOPROGRESS, 0L);
   curl_easy_setopt(transfer.easy(), CURLOPT_XFERINFODATA, &stop);
   curl_easy_setopt(transfer.easy(), CURLOPT_XFERINFOFUNCTION, StopRequested);
@@ -122,8 +116,8 @@ Result<HttpResponse> CallHttp(const HttpEndpoint& endpoint, const std::string& p
 Result<HttpResponse> UploadHttp(const HttpEndpoint& endpoint, const std::string& path,
                                 HttpUpload body, Duration timeout) {
   std::string received;
-  const HttpTransfer transfer(endpoint, UrlOfPath(endpoint, path), "", timeout, AppendReply,
-                              &received, body.content_type);
+  const HttpTransfer transfer(endpoint, UrlOfPath(endpoint, path), "", timeout,
+                              AppendUpTo<kMostCallBytes>, &received, body.content_type);
   curl_easy_setopt(transfer.easy(), CURLOPT_POST, 1L);
   curl_easy_setopt(transfer.easy(), CURLOPT_POSTFIELDSIZE_LARGE,
                    static_cast<curl_off_t>(body.bytes));

@@ -21,6 +21,15 @@ namespace warpsmith {
 // Returns the endpoint's address without its /v1, followed by `path`.
 [[nodiscard]] std::string UrlOfPath(const HttpEndpoint& endpoint, const std::string& path);
 
+// A write callback for libcurl that appends to the string `to`.
+template <size_t kMostBytes>
+size_t AppendUpTo(char* bytes, size_t size, size_t count, void* to) {
+  auto& body = *static_cast<std::string*>(to);
+  if (body.size() > kMostBytes) return 0;  // This ends the transfer.
+  body.append(bytes, size * count);
+  return size * count;
+}
+
 // One transfer that is set up but not performed. `body` and `to` must outlive it.
 class HttpTransfer {
  public:

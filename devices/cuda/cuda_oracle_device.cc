@@ -36,6 +36,11 @@ Status ToStatus(CudaStatus status) {
   return {};
 }
 
+Status ToStatus(CUresult code, const char* doing) {
+  if (code != CUDA_SUCCESS) return tl::unexpected<Error>(ToError({code, doing}));
+  return {};
+}
+
 }  // namespace
 
 Result<std::unique_ptr<CudaOracleDevice>> CudaOracleDevice::Create(int index) {
@@ -216,60 +221,48 @@ Status CudaOracleDevice::Fill(const OracleBuffer& buffer, const Content& content
 
 Status CudaOracleDevice::Poison(const OracleBuffer& buffer, uint32_t word) {
   if (buffer.mapping == nullptr) return {};
-  const auto poison = [&]() -> CudaStatus {
-    CUDA_TRY(context_->driver().cuMemsetD32Async(reinterpret_cast<CUdeviceptr>(buffer.mapping),
-                                                 word, buffer.handle.mapping_bytes / 4, kStream),
-             "poisoning a buffer");
-    return {};
-  };
-  return ToStatus(poison());
+  return ToStatus(
+      context_->driver().cuMemsetD32Async(reinterpret_cast<CUdeviceptr>(buffer.mapping), word,
+                                          buffer.handle.mapping_bytes / 4, kStream),
+      "poisoning a buffer");
 }
 
 Status CudaOracleDevice::PoisonInside(const OracleBuffer& buffer, uint32_t word) {
   if (buffer.data == nullptr) return {};
-  const auto poison = [&]() -> CudaStatus {
-    const Driver& driver = context_->driver();
-    const auto data = reinterpret_cast<CUdeviceptr>(buffer.data);
-    const uint64_t words = buffer.handle.size / 4;
-    if (words > 0)
-      CUDA_TRY(driver.cuMemsetD32Async(data, word, words, kStream), "poisoning a buffer");
-    for (uint64_t byte = 4 * words; byte < buffer.handle.size; ++byte)
-      CUDA_TRY(driver.cuMemsetD8Async(
-                   data + byte, static_cast<unsigned char>(word >> (8 * (byte % 4))), 1, kStream),
-               "poisoning a buffer");
-    return {};
-  };
-  return ToStatus(poison());
+  const Driver& driver = context_->driver();
+  const auto data = reinterpret_cast<CUdeviceptr>(buffer.data);
+  const uint64_t words = buffer.handle.size / 4;
+  if (words > 0)
+    RETURN_IF_ERROR(
+        ToStatus(driver.cuMemsetD32Async(data, word, words, kStream), "poisoning a buffer"));
+  for (uint64_t byte = 4 * words; byte < buffer.handle.size; ++byte)
+    RETURN_IF_ERROR(
+        ToStatus(driver.cuMemsetD8Async(
+                     data + byte, static_cast<unsigned char>(word >> (8 * (byte % 4))), 1, kStream),
+                 "poisoning a buffer"));
+  return {};
 }
 
 Status CudaOracleDevice::Zero(const OracleBuffer& buffer) {
   if (buffer.data == nullptr) return {};
-  const auto zero = [&]() -> CudaStatus {
-    CUDA_TRY(context_->driver().cuMemsetD8Async(reinterpret_cast<CUdeviceptr>(buffer.data), 0,
-                                                buffer.handle.size, kStream),
-             "zeroing a buffer");
-    return {};
-  };
-  return ToStatus(zero());
+  return ToStatus(context_->driver().cuMemsetD8Async(reinterpret_cast<CUdeviceptr>(buffer.data), 0,
+                                                     buffer.handle.size, kStream),
+                  "zeroing a buffer");
 }
 
 Result<std::optional<uint64_t>> CudaOracleDevice::FindDamage(const OracleBuffer& buffer,
                                                              uint32_t word) {
   if (buffer.mapping == nullptr) return std::nullopt;
   uint64_t first = UINT64_MAX;
-  const auto search = [&]() -> CudaStatus {
-    const Driver& driver = context_->driver();
-    const char* doing = "searching a buffer for damage";
-    CUDA_TRY(driver.cuMemsetD32Async(scratch_, UINT32_MAX, 2, kStream), doing);
-    void* words = buffer.mapping;
-    unsigned long long count = buffer.handle.mapping_bytes / 4;
-    unsigned long long begin = buffer.handle.offset, end = begin + buffer.handle.size;
-    void* arguments[] = {&words, &count, &begin, &end, &word, &scratch_};
-    CUDA_RETURN_IF_FAILED(Launch(find_damage_, count - buffer.handle.size / 4, arguments));
-    CUDA_TRY(driver.cuMemcpyDtoH(&first, scratch_, sizeof(first)), doing);
-    return {};
-  };
-  RETURN_IF_ERROR(ToStatus(search()));
+  const Driver& driver = context_->driver();
+  const char* doing = "searching a buffer for damage";
+  RETURN_IF_ERROR(ToStatus(driver.cuMemsetD32Async(scratch_, UINT32_MAX, 2, kStream), doing));
+  void* words = buffer.mapping;
+  unsigned long long count = buffer.handle.mapping_bytes / 4;
+  unsigned long long begin = buffer.handle.offset, end = begin + buffer.handle.size;
+  void* arguments[] = {&words, &count, &begin, &end, &word, &scratch_};
+  RETURN_IF_ERROR(ToStatus(Launch(find_damage_, count - buffer.handle.size / 4, arguments)));
+  RETURN_IF_ERROR(ToStatus(driver.cuMemcpyDtoH(&first, scratch_, sizeof(first)), doing));
   if (first == UINT64_MAX) return std::nullopt;
   return first;
 }
@@ -277,18 +270,14 @@ Result<std::optional<uint64_t>> CudaOracleDevice::FindDamage(const OracleBuffer&
 Result<uint64_t> CudaOracleDevice::Digest(const OracleBuffer& buffer) {
   uint64_t digest = 0;
   if (buffer.data == nullptr) return digest;
-  const auto sum = [&]() -> CudaStatus {
-    const Driver& driver = context_->driver();
-    const char* doing = "digesting a buffer";
-    CUDA_TRY(driver.cuMemsetD32Async(scratch_, 0, 2, kStream), doing);
-    void* data = buffer.data;
-    unsigned long long bytes = buffer.handle.size;
-    void* arguments[] = {&data, &bytes, &scratch_};
-    CUDA_RETURN_IF_FAILED(Launch(digest_, bytes / 8, arguments));
-    CUDA_TRY(driver.cuMemcpyDtoH(&digest, scratch_, sizeof(digest)), doing);
-    return {};
-  };
-  RETURN_IF_ERROR(ToStatus(sum()));
+  const Driver& driver = context_->driver();
+  const char* doing = "digesting a buffer";
+  RETURN_IF_ERROR(ToStatus(driver.cuMemsetD32Async(scratch_, 0, 2, kStream), doing));
+  void* data = buffer.data;
+  unsigned long long bytes = buffer.handle.size;
+  void* arguments[] = {&data, &bytes, &scratch_};
+  RETURN_IF_ERROR(ToStatus(Launch(digest_, bytes / 8, arguments)));
+  RETURN_IF_ERROR(ToStatus(driver.cuMemcpyDtoH(&digest, scratch_, sizeof(digest)), doing));
   return digest;
 }
 
@@ -299,44 +288,37 @@ Result<ValueSums> CudaOracleDevice::CompareValues(const FloatingView& got,
   ValueSums sums;
   if (got.elements == 0) return sums;
   // A fixed order of adding: the same memory gives the same sums.
-  const auto compare = [&]() -> CudaStatus {
-    const Driver& driver = context_->driver();
-    const char* doing = "comparing an output";
-    const void* mine = got.data;
-    const void* theirs = expected.data;
-    int type = 0;  // text/oracle.cu's CompareWith
-    switch (expected.dtype) {
-      case Dtype::kFloat64: type = 0; break;
-      case Dtype::kFloat32: type = 1; break;
-      case Dtype::kFloat16: type = 2; break;
-      case Dtype::kBFloat16: type = 3; break;
-      default: CHECK(false, "only floating values are compared by value");
-    }
-    auto count = static_cast<unsigned long long>(got.elements);
-    ValueRule own_rule = rule;
-    void* arguments[] = {&mine, &theirs, &type, &count, &own_rule, &sums_};
-    const auto blocks = static_cast<unsigned>(
-        std::clamp<uint64_t>((count + kCompareThreads - 1) / kCompareThreads, 1, compare_blocks_));
-    CUDA_TRY(driver.cuLaunchKernel(compare_.at(got.dtype), blocks, 1, 1, kCompareThreads, 1, 1, 0,
-                                   kStream, arguments, nullptr),
-             doing);
-    unsigned parts = blocks;
-    void* of_sum[] = {&sums_, &parts};
-    if (parts > 1) CUDA_RETURN_IF_FAILED(Launch(add_sums_, kCompareThreads, of_sum));
-    CUDA_TRY(driver.cuMemcpyDtoH(&sums, sums_, sizeof(sums)), doing);
-    return {};
-  };
-  RETURN_IF_ERROR(ToStatus(compare()));
+  const Driver& driver = context_->driver();
+  const char* doing = "comparing an output";
+  const void* mine = got.data;
+  const void* theirs = expected.data;
+  int type = 0;  // text/oracle.cu's CompareWith
+  switch (expected.dtype) {
+    case Dtype::kFloat64: type = 0; break;
+    case Dtype::kFloat32: type = 1; break;
+    case Dtype::kFloat16: type = 2; break;
+    case Dtype::kBFloat16: type = 3; break;
+    default: CHECK(false, "only floating values are compared by value");
+  }
+  auto count = static_cast<unsigned long long>(got.elements);
+  ValueRule own_rule = rule;
+  void* arguments[] = {&mine, &theirs, &type, &count, &own_rule, &sums_};
+  const auto blocks = static_cast<unsigned>(
+      std::clamp<uint64_t>((count + kCompareThreads - 1) / kCompareThreads, 1, compare_blocks_));
+  RETURN_IF_ERROR(
+      ToStatus(driver.cuLaunchKernel(compare_.at(got.dtype), blocks, 1, 1, kCompareThreads, 1, 1, 0,
+                                     kStream, arguments, nullptr),
+               doing));
+  unsigned parts = blocks;
+  void* of_sum[] = {&sums_, &parts};
+  if (parts > 1) RETURN_IF_ERROR(ToStatus(Launch(add_sums_, kCompareThreads, of_sum)));
+  RETURN_IF_ERROR(ToStatus(driver.cuMemcpyDtoH(&sums, sums_, sizeof(sums)), doing));
   return sums;
 }
 
 Status CudaOracleDevice::Synchronize() {
-  const auto wait = [&]() -> CudaStatus {
-    CUDA_RETURN_IF_FAILED(context_->MakeCurrent());
-    CUDA_TRY(context_->driver().cuCtxSynchronize(), "waiting for the oracle's work");
-    return {};
-  };
-  return ToStatus(wait());
+  RETURN_IF_ERROR(ToStatus(context_->MakeCurrent()));
+  return ToStatus(context_->driver().cuCtxSynchronize(), "waiting for the oracle's work");
 }
 
 Result<std::vector<double>> CudaOracleDevice::Time(size_t count,

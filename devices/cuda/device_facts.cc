@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <optional>
-
 #include "devices/cuda/driver.h"
 #include "devices/cuda/nvml.h"
 #include "devices/cuda/nvrtc.h"

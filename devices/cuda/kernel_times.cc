@@ -1,6 +1,5 @@
 #include "devices/cuda/kernel_times.h"
 
-#include <algorithm>
 #include <cstdlib>
 #include <map>
 #include <mutex>

@@ -19,7 +19,6 @@
 #include "devices/device/compile_failure.h"
 #include "devices/device/cutlass_headers.h"
 #include "devices/device/parameter_code.h"
-#include "devices/device/source_text.h"
 
 namespace warpsmith {
 

@@ -25,11 +25,6 @@ struct DeviceFunction {
   std::string parameters;  // without blanks; what tells overloads apart
 };
 
-size_t SkipSpaces(std::string_view code, size_t at) {
-  while (at < code.size() && std::isspace(static_cast<unsigned char>(code[at]))) ++at;
-  return at;
-}
-
 // Just past the bracket that closes the one at `open`.
 size_t PastBracket(std::string_view code, size_t open) {
   const char begin = code[open], end = begin == '(' ? ')' : '>';
@@ -56,8 +51,7 @@ std::optional<DeviceFunction> FunctionAfter(std::string_view code, size_t at) {
       ++at;
       continue;
     }
-    size_t end = at;
-    while (end < code.size() && IsIdentifierCharacter(code[end])) ++end;
+    const size_t end = SkipWord(code, at);
     const std::string_view word = code.substr(at, end - at);
     const size_t next = SkipSpaces(code, end);
     at = end;

@@ -37,9 +37,7 @@ std::vector<Token> Tokens(const StrippedText& stripped) {
       continue;
     }
     line_start = false;
-    size_t end = i + 1;
-    if (IsIdentifierCharacter(c))
-      while (end < code.size() && IsIdentifierCharacter(code[end])) ++end;
+    const size_t end = std::max(SkipWord(code, i), i + 1);
     tokens.push_back({std::string_view(code).substr(i, end - i), stripped.line[i]});
     i = end;
   }
@@ -219,8 +217,7 @@ std::vector<Macro> Macros(const StrippedText& stripped) {
     if (directive.name != "define" && directive.name != "undef") continue;
     const std::string& rest = directive.rest;
     const size_t at = std::min(rest.find_first_not_of(" \t"), rest.size());
-    size_t end = at;
-    while (end < rest.size() && IsIdentifierCharacter(rest[end])) ++end;
+    const size_t end = SkipWord(rest, at);
     macros.push_back({directive.line, rest.substr(at, end - at), rest.substr(end)});
   }
   return macros;
@@ -279,8 +276,7 @@ bool IsHarmlessAttribute(std::string_view name) {
 std::optional<std::string> ForbiddenAttribute(std::string_view list, const Names& macros) {
   int depth = 0;
   for (size_t at = 0; at < list.size();) {
-    size_t end = at;
-    while (end < list.size() && IsIdentifierCharacter(list[end])) ++end;
+    const size_t end = SkipWord(list, at);
     if (end > at) {
       const std::string name(list.substr(at, end - at));
       if (depth == 0 && (!IsHarmlessAttribute(name) || macros.count(name))) return name;
@@ -306,10 +302,6 @@ std::string_view Bracketed(std::string_view code, size_t open) {
 
 std::optional<Rejected> CheckAttributes(const StrippedText& stripped, const Names& macros) {
   const std::string_view code = stripped.code;
-  const auto skip_spaces = [&](size_t at) {
-    while (at < code.size() && std::isspace(static_cast<unsigned char>(code[at]))) ++at;
-    return at;
-  };
   const auto refuse = [&](size_t at, std::string_view name) {
     return Rejected{
         fmt::format("line {}: the attribute {} is not allowed", stripped.line[at], name)};
@@ -317,17 +309,16 @@ std::optional<Rejected> CheckAttributes(const StrippedText& stripped, const Name
   for (size_t at = 0; at < code.size(); ++at) {
     size_t list = code.size();
     if (code[at] == '[') {
-      const size_t next = skip_spaces(at + 1);
+      const size_t next = SkipSpaces(code, at + 1);
       if (next < code.size() && code[next] == '[') list = next;
     } else if (code.compare(at, 2, "<:") == 0 && code.compare(at, 3, "<::") != 0) {
       return Rejected{fmt::format("line {}: write [ for <:", stripped.line[at])};
     } else if (IsIdentifierCharacter(code[at]) &&
                (at == 0 || !IsIdentifierCharacter(code[at - 1]))) {
-      size_t end = at;
-      while (end < code.size() && IsIdentifierCharacter(code[end])) ++end;
+      const size_t end = SkipWord(code, at);
       const std::string_view word = code.substr(at, end - at);
       if (word != "__attribute__" && word != "__attribute" && word != "__declspec") continue;
-      const size_t open = skip_spaces(end), second = skip_spaces(open + 1);
+      const size_t open = SkipSpaces(code, end), second = SkipSpaces(code, open + 1);
       if (second >= code.size() || code[open] != '(' || code[second] != '(' || word == "__declspec")
         return refuse(at, word);
       list = second;
@@ -369,8 +360,7 @@ bool CanPaste(const StrippedText& stripped, std::string_view word) {
   if (code.find("##") == std::string::npos && code.find("%:%:") == std::string::npos) return false;
   Names pieces;
   for (size_t at = 0; at < code.size();) {
-    size_t end = at;
-    while (end < code.size() && IsIdentifierCharacter(code[end])) ++end;
+    const size_t end = SkipWord(code, at);
     if (end > at && end - at < word.size()) pieces.emplace(code.substr(at, end - at));
     at = end + 1;
   }
@@ -430,8 +420,7 @@ std::optional<Rejected> CheckDeviceCode(const StrippedText& stripped) {
   }
   for (size_t at = stripped.code.find("warpsmith_"); at != std::string::npos;
        at = stripped.code.find("warpsmith_", at + 1)) {
-    size_t end = at;
-    while (end < stripped.code.size() && IsIdentifierCharacter(stripped.code[end])) ++end;
+    const size_t end = SkipWord(stripped.code, at);
     const std::string name = stripped.code.substr(at, end - at);
     if ((at == 0 || !IsIdentifierCharacter(stripped.code[at - 1])) && IsReserved(name))
       return Rejected{fmt::format("line {}: {}: names that begin with warpsmith are reserved",

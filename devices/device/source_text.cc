@@ -55,8 +55,7 @@ struct RawString {
 // `text` begins with the opening quote. Returns nothing if the literal is malformed.
 std::optional<RawString> ReadRawString(std::string_view text) {
   constexpr size_t kMaxDelimiter = 16;
-  size_t open = 1;
-  while (open < text.size() && IsIdentifierCharacter(text[open])) ++open;
+  const size_t open = SkipWord(text, 1);
   if (open > kMaxDelimiter + 1 || !text.substr(open).starts_with('(')) return std::nullopt;
   const std::string close = fmt::format("){}\"", text.substr(1, open - 1));
   const size_t end = text.find(close, open + 1);
@@ -78,8 +77,16 @@ std::optional<size_t> FindHiddenDirective(std::string_view text, const std::vect
 
 }  // namespace
 
-bool IsIdentifierCharacter(char c) {
-  return std::isalnum(static_cast<unsigned char>(c)) || c == '_';
+bool IsIdentifierCharacter(char c) { return IsWordCharacter(c); }
+
+size_t SkipWord(std::string_view code, size_t at) {
+  while (at < code.size() && IsIdentifierCharacter(code[at])) ++at;
+  return at;
+}
+
+size_t SkipSpaces(std::string_view code, size_t at) {
+  while (at < code.size() && std::isspace(static_cast<unsigned char>(code[at]))) ++at;
+  return at;
 }
 
 std::variant<StrippedText, Rejected> StripText(std::string_view text) {
@@ -253,6 +260,7 @@ std::optional<int> FindToken(const StrippedText& stripped, std::string_view toke
 const std::vector<std::string>& StandardHeaders() {
   static const std::vector<std::string> headers = {
 #define WARPSMITH_HEADER(name) name,
+#include "common/base/text.h"
 #include "devices/device/standard_headers.inc"
 #undef WARPSMITH_HEADER
   };

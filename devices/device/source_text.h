@@ -40,6 +40,11 @@ std::optional<int> FindToken(const StrippedText& stripped, std::string_view toke
 
 bool IsIdentifierCharacter(char c);
 
+// These return the position after the run of identifier characters or of spaces that starts at
+// `at`.
+size_t SkipWord(std::string_view code, size_t at);
+size_t SkipSpaces(std::string_view code, size_t at);
+
 // standard_headers.inc. Each device adds what else may be included there.
 const std::vector<std::string>& StandardHeaders();
 

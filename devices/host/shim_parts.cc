@@ -29,8 +29,7 @@ std::vector<std::string> ShimParts::Needed(std::string_view text) const {
     return {needed.begin(), needed.end()};
   }
   for (size_t at = 0; at < text.size();) {
-    size_t end = at;
-    while (end < text.size() && IsIdentifierCharacter(text[end])) ++end;
+    const size_t end = SkipWord(text, at);
     // The short names of special.h, such as norm and y0, are mostly variables. They count only
     // where they are called.
     const bool called = end < text.size() && text[end] == '(';

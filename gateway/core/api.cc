@@ -1,6 +1,5 @@
 #include "gateway/core/api.h"
 
-#include <algorithm>
 #include <optional>
 
 #include "gateway/core/description.h"

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/parse.h"
+#include "common/base/text.h"
 
 namespace warpsmith {
 namespace {
@@ -11,13 +12,6 @@ constexpr size_t kFew = 64;
 constexpr size_t kLongestList = 32;
 
 uint64_t ListsOf(uint64_t candidates, uint64_t size) { return (candidates + size - 1) / size; }
-
-// Takes what stands before the next separator off the text.
-std::string_view Next(std::string_view& text, char separator) {
-  const std::string_view part = text.substr(0, text.find(separator));
-  text.remove_prefix(std::min(text.size(), part.size() + 1));
-  return part;
-}
 
 }  // namespace
 
@@ -40,8 +34,8 @@ std::string EvaluationLists::Name() const {
 std::optional<EvaluationLists> EvaluationLists::FromName(std::string_view name) {
   EvaluationLists lists;
   std::string_view rest = name;
-  const auto candidates = ParseWhole<uint64_t>(Next(rest, '-'));
-  const auto size = ParseWhole<uint64_t>(Next(rest, '-'));
+  const auto candidates = ParseWhole<uint64_t>(TakeLine(rest, '-'));
+  const auto size = ParseWhole<uint64_t>(TakeLine(rest, '-'));
   if (!candidates || !size || *candidates == 0 || *candidates > kMostCandidates || *size == 0 ||
       *size > kLongestList)
     return std::nullopt;
@@ -49,8 +43,8 @@ std::optional<EvaluationLists> EvaluationLists::FromName(std::string_view name) 
   lists.size = *size;
   const uint64_t wanted = ListsOf(*candidates, *size);
   while (!rest.empty()) {
-    std::string_view run = Next(rest, '-');
-    const auto first = ParseWhole<uint64_t>(Next(run, 'x'));
+    std::string_view run = TakeLine(rest, '-');
+    const auto first = ParseWhole<uint64_t>(TakeLine(run, 'x'));
     const auto count = run.empty() ? uint64_t{1} : ParseWhole<uint64_t>(run);
     if (!first || !count || *count > wanted - lists.jobs.size() || *first + *count < *first)
       return std::nullopt;

@@ -12,6 +12,17 @@
 namespace warpsmith {
 namespace {
 
+// Returns an empty text for a parameter that is absent.
+std::string QueryText(const Call& call, std::string_view name) {
+  const auto given = call.query.find(name);
+  return given == call.query.end() ? "" : given->second;
+}
+
+Result<uint32_t> ReadPageSize(const Call& call) {
+  ASSIGN_OR_RETURN(const uint64_t count, ReadNumber(call.query, "count", 0));
+  return static_cast<uint32_t>(std::min<uint64_t>(count, std::numeric_limits<uint32_t>::max()));
+}
+
 Result<ExchangePtr> SubmitRunFile(const Call& call) {
   ASSIGN_OR_RETURN(RunRequest wanted, ReadBody<RunRequest>(call));
   const bool has_files = !wanted.files.empty() || !wanted.files_digest.empty();
@@ -32,46 +43,37 @@ Result<ExchangePtr> SubmitRunFile(const Call& call) {
 
 Result<GetBest> ReadBestPage(const Call& call) {
   ASSIGN_OR_RETURN(GetBest request, AboutRun<GetBest>(call));
-  ASSIGN_OR_RETURN(const uint64_t count, ReadNumber(call.query, "count", 0));
-  request.count =
-      static_cast<uint32_t>(std::min<uint64_t>(count, std::numeric_limits<uint32_t>::max()));
-  if (const auto after = call.query.find("after"); after != call.query.end())
-    request.after = TaskId(after->second);
+  ASSIGN_OR_RETURN(request.count, ReadPageSize(call));
+  request.after = TaskId(QueryText(call, "after"));
   return request;
 }
 
 Result<GetValidationSamples> ReadSamplePage(const Call& call) {
-  constexpr uint64_t kLargest = std::numeric_limits<uint32_t>::max();
   ASSIGN_OR_RETURN(GetValidationSamples request, AboutRun<GetValidationSamples>(call));
   ASSIGN_OR_RETURN(const uint64_t round, ReadNumber(call.path, "round", 0));
-  if (round > kLargest) return Fail(ErrorCode::kInvalidInput, "the round number is out of range");
+  if (round > std::numeric_limits<uint32_t>::max())
+    return Fail(ErrorCode::kInvalidInput, "the round number is out of range");
   request.round = static_cast<uint32_t>(round);
   ASSIGN_OR_RETURN(request.first, ReadNumber(call.query, "first", 0));
-  ASSIGN_OR_RETURN(const uint64_t count, ReadNumber(call.query, "count", 0));
-  request.count = static_cast<uint32_t>(std::min(count, kLargest));
-  if (const auto task = call.query.find("task"); task != call.query.end())
-    request.task = TaskId(task->second);
+  ASSIGN_OR_RETURN(request.count, ReadPageSize(call));
+  request.task = TaskId(QueryText(call, "task"));
   return request;
 }
 
 // Reads a parameter into `to`, unless it is absent or empty.
 template <typename Number>
 Status ReadSampleFilter(const Call& call, const std::string& name, std::optional<Number>& to) {
-  const auto given = call.query.find(name);
-  if (given == call.query.end() || given->second.empty()) return {};
-  to = ParseWhole<Number>(given->second);
+  const std::string given = QueryText(call, name);
+  if (given.empty()) return {};
+  to = ParseWhole<Number>(given);
   if (to) return {};
-  return Fail(ErrorCode::kInvalidInput, name + " is `" + given->second +
-                                            "`; write an integer from 0 to " +
+  return Fail(ErrorCode::kInvalidInput, name + " is `" + given + "`; write an integer from 0 to " +
                                             std::to_string(std::numeric_limits<Number>::max()));
 }
 
 Result<GetTrainingSamples> ReadTrainingSamplePage(const Call& call) {
   ASSIGN_OR_RETURN(GetTrainingSamples request, AboutRun<GetTrainingSamples>(call));
-  const auto text = [&](const char* name) {
-    const auto given = call.query.find(name);
-    return given == call.query.end() ? std::string() : given->second;
-  };
+  const auto text = std::bind_front(QueryText, std::cref(call));
   request.task = text("task");
   request.outcome = text("outcome");
   request.fate = ParseWord<SampleFate>(text("fate"));
@@ -89,9 +91,7 @@ Result<GetTrainingSamples> ReadTrainingSamplePage(const Call& call) {
       return Fail(ErrorCode::kInvalidInput, "after is `" + after + "`; write GROUP/EPISODE");
     request.after = SampleId{.group = GroupId(*group), .episode = *episode};
   }
-  ASSIGN_OR_RETURN(const uint64_t count, ReadNumber(call.query, "count", 0));
-  request.count =
-      static_cast<uint32_t>(std::min<uint64_t>(count, std::numeric_limits<uint32_t>::max()));
+  ASSIGN_OR_RETURN(request.count, ReadPageSize(call));
   ASSIGN_OR_RETURN(const uint64_t newest_first, ReadNumber(call.query, "newest_first", 0));
   ASSIGN_OR_RETURN(const uint64_t conversations, ReadNumber(call.query, "conversations", 0));
   request.newest_first = newest_first > 0;
@@ -99,15 +99,11 @@ Result<GetTrainingSamples> ReadTrainingSamplePage(const Call& call) {
   return request;
 }
 
-Result<ExchangePtr> ShowHistory(const Call& call) {
+Result<GetHistory> ReadHistoryPage(const Call& call) {
   ASSIGN_OR_RETURN(GetHistory request, AboutRun<GetHistory>(call));
   ASSIGN_OR_RETURN(request.first, ReadNumber(call.query, "first", 0));
   ASSIGN_OR_RETURN(request.count, ReadNumber(call.query, "count", 0));
-  return AskOnce(request, [](Result<ClientReply> answer) -> HttpReply {
-    auto history = TakeAs<History>(answer);
-    if (!history) return Problem(history.error());
-    return {.body = JsonLine(ToJson(*history))};
-  });
+  return request;
 }
 
 Result<AskSteps> ReadEpisode(const Call& call) {
@@ -143,10 +139,7 @@ std::vector<Route> RoutesOfJobsAndScores() {
                 {"tenant", "query", {{"type", "string"}}, "only the jobs of this tenant"}}},
           [](const Call& call) -> Result<ListJobs> {
             ASSIGN_OR_RETURN(const uint64_t before, ReadNumber(call.query, "before", 0));
-            const auto score = call.query.find("score");
-            const auto tenant = call.query.find("tenant");
-            return ListJobs{JobId(before), score == call.query.end() ? "" : score->second,
-                            tenant == call.query.end() ? "" : tenant->second};
+            return ListJobs{JobId(before), QueryText(call, "score"), QueryText(call, "tenant")};
           }),
       Asks<JobStatus>(
           {.method = "GET",
@@ -220,17 +213,16 @@ std::vector<Route> RoutesOfRuns() {
            .parameters =
                {{"task", "query", {{"type", "string"}}, "`suite/task`, or the task's name alone"}}},
           [](const Call& call) -> Result<GetLeaderboard> {
-            const auto task = call.query.find("task");
-            return GetLeaderboard{task == call.query.end() ? "" : task->second};
+            return GetLeaderboard{QueryText(call, "task")};
           }),
-      {.method = "GET",
-       .path = "/v1/runs/{run}/history",
-       .name = "get_history",
-       .about = "Returns every evaluation, learner step and validation round, in order.",
-       .answer = Writes<History>(),
-       .begin = ShowHistory,
-       .parameters = {{"first", "query", kCount, "index of the first evaluation, from 0"},
-                      {"count", "query", kCount, "number of evaluations; 0: all"}}},
+      Asks<History>(
+          {.method = "GET",
+           .path = "/v1/runs/{run}/history",
+           .name = "get_history",
+           .about = "Returns every evaluation, learner step and validation round, in order.",
+           .parameters = {{"first", "query", kCount, "index of the first evaluation, from 0"},
+                          {"count", "query", kCount, "number of evaluations; 0: all"}}},
+          ReadHistoryPage),
       Asks<ValidationSamples>(
           {.method = "GET",
            .path = "/v1/runs/{run}/validations/{round}",

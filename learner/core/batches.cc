@@ -1,7 +1,6 @@
 #include "learner/core/batches.h"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 #include "common/base/check.h"

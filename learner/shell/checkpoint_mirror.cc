@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "common/model/episodes/trajectory.h"
 #include "common/model/messages/transferred_files.h"
 #include "common/model/runs/run_history.h"
 #include "common/objects/backup_pins.h"

@@ -10,6 +10,7 @@
 #include "common/runtime/python_command.h"
 #include "common/runtime/run_to_end.h"
 #include "common/runtime/transferred_folder.h"
+#include "learner/shell/checkpoints.h"
 #include "learner/shell/model_export.h"
 
 namespace warpsmith {
@@ -18,22 +19,6 @@ namespace {
 constexpr const char* kExportsFolder = "exports";
 constexpr const char* kExportedModel = "model";
 constexpr size_t kMaxExportErrorBytes = 2000;
-
-// The learner prunes checkpoints while it trains, so the export reads links of its own.
-Result<std::filesystem::path> PinWeights(const std::filesystem::path& weights,
-                                         const std::filesystem::path& folder) {
-  using Options = std::filesystem::copy_options;
-  RETURN_IF_ERROR(MakeDirectories(folder));
-  std::filesystem::path pinned = folder / weights.filename();
-  std::error_code error;
-  std::filesystem::copy(weights, pinned, Options::recursive | Options::create_hard_links, error);
-  if (error)
-    std::filesystem::copy(weights, pinned, Options::recursive | Options::skip_existing, error);
-  if (error)
-    return Fail(ErrorCode::kExhausted,
-                fmt::format("cannot copy {}: {}", weights.string(), error.message()));
-  return pinned;
-}
 
 Result<ExportState> WriteExport(const std::filesystem::path& directory,
                                 const std::filesystem::path& folder, const PrepareExport& request,
@@ -45,7 +30,11 @@ Result<ExportState> WriteExport(const std::filesystem::path& directory,
     return Fail(ErrorCode::kInvalidInput,
                 fmt::format("the learner has no checkpoint of run {}", request.run.value()));
   if (!weights) return tl::unexpected(weights.error());
-  ASSIGN_OR_RETURN(const auto pinned, PinWeights(*weights, folder));
+  // The learner prunes checkpoints while it trains, so the export reads links of its own.
+  const std::filesystem::path pinned = folder / weights->filename();
+  RETURN_IF_ERROR(MakeDirectories(folder));
+  if (const Status linked = LinkWeights(*weights, pinned); !linked)
+    return Fail(ErrorCode::kExhausted, linked.error().message);
   RETURN_IF_ERROR(write(pinned, folder / kExportedModel, request.merge, stop));
   ASSIGN_OR_RETURN(const auto names, ListFilesBelow(folder / kExportedModel));
   ASSIGN_OR_RETURN(auto files, DescribeFiles(folder / kExportedModel, names));

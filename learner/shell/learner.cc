@@ -51,31 +51,33 @@ void Learner::SaveBeforeStopping() {
 }
 
 Status Learner::Handle(CoordinatorToLearner message) {
-  return std::visit([&](auto& m) { return On(std::move(m)); }, message);
+  const auto handle = [&](auto& m) -> Status {
+    if constexpr (std::is_void_v<decltype(On(std::move(m)))>)
+      On(std::move(m));
+    else
+      return On(std::move(m));
+    return {};
+  };
+  return std::visit(handle, message);
 }
 
 Status Learner::On(const Refused& message) {
   return Fail(ErrorCode::kInvalidInput, DescribeRefusal("learner", message));
 }
 
-Status Learner::On(const Unknown&) {
-  link_.RegisterAgain();
-  return {};
-}
+void Learner::On(const Unknown&) { link_.RegisterAgain(); }
 
-Status Learner::On(const Unrecognized& message) {
+void Learner::On(const Unrecognized& message) {
   LogWarn("message_unrecognized", {{"number", message.number}});
-  return {};
 }
 
-Status Learner::On(RelayedRequest message) {
+void Learner::On(RelayedRequest message) {
   if (options_.transfers != nullptr) options_.transfers->Submit(std::move(message));
-  return {};
 }
 
-Status Learner::On(const HeartbeatReply&) { return {}; }
+void Learner::On(const HeartbeatReply&) {}
 
-Status Learner::On(const ClusterFacts& /*message*/) { return {}; }
+void Learner::On(const ClusterFacts& /*message*/) {}
 
 Status Learner::On(const WelcomeLearner& message) {
   const std::optional<WelcomeLearner> last = link_.welcome();
@@ -83,9 +85,8 @@ Status Learner::On(const WelcomeLearner& message) {
   // A coordinator that lost its store: whatever we hold goes on under the new number.
   if (last && last->incarnation != message.incarnation) runs_.clear();
   if (!queue_.has_queue() || !last || last->redis != message.redis) {
-    auto queue = make_queue_(message.redis);
-    if (!queue) return tl::unexpected(queue.error());
-    queue_.Use(std::move(*queue));
+    ASSIGN_OR_RETURN(auto queue, make_queue_(message.redis));
+    queue_.Use(std::move(queue));
   }
   for (auto& [id, run] : runs_) {  // it may know nothing of what was said before
     run->next_announcement = {};
@@ -122,41 +123,37 @@ Status Learner::On(const TrainRun& message) {
   return {};
 }
 
-Status Learner::On(const CloseRun& message) {
+void Learner::On(const CloseRun& message) {
   const auto run = runs_.find(message.run);
-  if (run == runs_.end()) return {};  // TrainRun comes first, and both come again
+  if (run == runs_.end()) return;  // TrainRun comes first, and both come again
   run->second->end_seq = message.end_seq;
   if (run->second->intake) run->second->intake->Close(message.end_seq);
-  return {};
 }
 
-Status Learner::On(OpenGroups message) {
+void Learner::On(OpenGroups message) {
   const auto run = runs_.find(message.run);
   if (run != runs_.end() && run->second->intake)
     run->second->intake->SetOpenGroups(std::move(message));
-  return {};
 }
 
-Status Learner::On(const AckCheckpoint& message) {
+void Learner::On(const AckCheckpoint& message) {
   const auto run = runs_.find(message.run);
-  if (run == runs_.end()) return {};
+  if (run == runs_.end()) return;
   if (run->second->reports.erase(message.version) > 0)
     run->second->trainer->folder().Acknowledged(message.version);
-  return {};
 }
 
-Status Learner::On(const RetryStep& message) {
+void Learner::On(const RetryStep& message) {
   const auto run = runs_.find(message.run);
   if (run != runs_.end()) driver_.RetryStep(*run->second, message.failure);
-  return {};
 }
 
-Status Learner::On(const ForgetRun& message) {
+void Learner::On(const ForgetRun& message) {
   weights_.Drop(message.run);
   const auto known = runs_.find(message.run);
   if (known == runs_.end()) {
     found_.Forget(message.run);
-    return {};
+    return;
   }
   LogInfo("run_forgotten", {{"run", message.run}});
   // After what is under way: the executor keeps the order.
@@ -165,31 +162,27 @@ Status Learner::On(const ForgetRun& message) {
       LogWarn("finish_not_marked", {{"why", status.error().message}});
   });
   runs_.erase(known);
-  return {};
 }
 
-Status Learner::On(StepsPage message) {
+void Learner::On(StepsPage message) {
   const auto run = runs_.find(message.id.run);
-  if (run == runs_.end() || !run->second->fetch) return {};
+  if (run == runs_.end() || !run->second->fetch) return;
   run->second->fetch->Take(std::move(message));
-  return {};
 }
 
-Status Learner::On(TaskPacksPage message) {
+void Learner::On(TaskPacksPage message) {
   const auto run = runs_.find(message.run);
   if (run != runs_.end() && run->second->task_fetch)
     run->second->task_fetch->Take(std::move(message));
-  return {};
 }
 
-Status Learner::On(const WeightsValidated& message) {
+void Learner::On(const WeightsValidated& message) {
   const auto found = runs_.find(message.run);
-  if (found == runs_.end()) return {};
+  if (found == runs_.end()) return;
   Run& run = *found->second;
-  if (message.version != run.ValidationRequest()) return {};
+  if (message.version != run.ValidationRequest()) return;
   run.verdict = message;
   if (run.state == Run::State::kUnkept) run.state = Run::State::kReady;
-  return {};
 }
 
 void Learner::SayWhatIsDue() {

@@ -49,21 +49,21 @@ class Learner {
 
   Status Handle(CoordinatorToLearner message);
   Status On(const WelcomeLearner& message);
-  Status On(const ClusterFacts& message);
+  void On(const ClusterFacts& message);
   Status On(const Refused& message);
-  Status On(const Unknown& message);
-  Status On(const HeartbeatReply& message);
+  void On(const Unknown& message);
+  void On(const HeartbeatReply& message);
   Status On(const TrainRun& message);
-  Status On(const CloseRun& message);
-  Status On(OpenGroups message);
-  Status On(const AckCheckpoint& message);
-  Status On(const RetryStep& message);
-  Status On(const ForgetRun& message);
-  Status On(StepsPage message);
-  Status On(TaskPacksPage message);
-  Status On(const WeightsValidated& message);
-  Status On(RelayedRequest message);
-  Status On(const Unrecognized& message);
+  void On(const CloseRun& message);
+  void On(OpenGroups message);
+  void On(const AckCheckpoint& message);
+  void On(const RetryStep& message);
+  void On(const ForgetRun& message);
+  void On(StepsPage message);
+  void On(TaskPacksPage message);
+  void On(const WeightsValidated& message);
+  void On(RelayedRequest message);
+  void On(const Unrecognized& message);
 
   void SayWhatIsDue();
 

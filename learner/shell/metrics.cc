@@ -1,7 +1,5 @@
 #include "learner/shell/metrics.h"
 
-#include <algorithm>
-
 #include "common/model/episodes/trajectory.h"
 
 namespace warpsmith {

@@ -3,11 +3,10 @@
 #include <pthread.h>
 
 #include <algorithm>
-#include <condition_variable>
-#include <mutex>
 
 #include "common/runtime/checksum.h"
 #include "common/runtime/log.h"
+#include "common/runtime/pause.h"
 #include "common/wire/codec.h"
 
 namespace warpsmith {
@@ -93,10 +92,7 @@ void Publisher::Pace(const std::stop_token& stop, size_t bytes_sent) {
                                                    static_cast<double>(most_per_second_));
   free_at_ = std::max(free_at_, std::chrono::steady_clock::now()) +
              std::chrono::duration_cast<Duration>(takes);
-  std::mutex mutex;
-  std::unique_lock lock(mutex);
-  std::condition_variable_any ended;
-  ended.wait_until(lock, stop, free_at_, [] { return false; });
+  (void)Pause(stop, free_at_ - std::chrono::steady_clock::now());
 }
 
 }  // namespace warpsmith

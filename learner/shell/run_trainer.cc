@@ -22,6 +22,13 @@ tl::unexpected<Error> OfFiles(Error error) {
   return tl::unexpected(std::move(error));
 }
 
+Result<CheckpointFolder> OpenCheckpoints(const std::filesystem::path& path) {
+  Result<CheckpointFolder> folder = CheckpointFolder::Open(path);
+  if (!folder) return OfFiles(folder.error());
+  for (const std::string& why : folder->broken()) LogError("checkpoint_broken", {{"why", why}});
+  return folder;
+}
+
 Result<std::shared_ptr<const PublishedWeights>> WriteForWorkers(const TrainerPort& trainer,
                                                                 const CheckpointFolder& folder) {
   folder.RemovePublished();  // who serves the last has them open
@@ -84,16 +91,11 @@ Status RunTrainer::Load() {
                                            : UnpackRun(order_.spec, packs_));
   ASSIGN_OR_RETURN(TrainerPort trainer, make_trainer_(spec));
   if (trainer.open_rewards) RETURN_IF_ERROR(trainer.open_rewards(packs_));
-  auto opened = CheckpointFolder::Open(path_);
-  if (!opened) return OfFiles(opened.error());
-  CheckpointFolder folder = std::move(*opened);
-  for (const std::string& why : folder.broken()) LogError("checkpoint_broken", {{"why", why}});
+  ASSIGN_OR_RETURN(CheckpointFolder folder, OpenCheckpoints(path_));
 
   if (folder.finished()) {  // and so not told of when we registered
     RETURN_IF_ERROR(folder.SetAside());
-    opened = CheckpointFolder::Open(path_);
-    if (!opened) return OfFiles(opened.error());
-    folder = std::move(*opened);
+    ASSIGN_OR_RETURN(folder, OpenCheckpoints(path_));
   }
   if (folder.newest() && folder.newest()->version.incarnation > incarnation_)
     return Fail(ErrorCode::kCorrupt,
@@ -135,10 +137,7 @@ Status RunTrainer::Load() {
     }
   }
   if (order_.spec.validation) {
-    auto best = CheckpointFolder::Open(CheckpointFolder::BestOf(path_));
-    if (!best) return OfFiles(best.error());
-    for (const std::string& why : best->broken()) LogError("checkpoint_broken", {{"why", why}});
-    best_ = std::move(*best);
+    ASSIGN_OR_RETURN(best_, OpenCheckpoints(CheckpointFolder::BestOf(path_)));
     best_->Prune(1);
   }
   folder.Prune(keep_);  // the disk may be nearly full
@@ -169,10 +168,7 @@ Result<OpenedRun> RunTrainer::TakeOver() {
 }
 
 Status RunTrainer::LoadAside(const TrainerPort& trainer, const CheckpointFolder& folder) {
-  auto opened = CheckpointFolder::Open(CheckpointFolder::ValidatingOf(path_));
-  if (!opened) return OfFiles(opened.error());
-  for (const std::string& why : opened->broken()) LogError("checkpoint_broken", {{"why", why}});
-  validating_ = std::move(*opened);
+  ASSIGN_OR_RETURN(validating_, OpenCheckpoints(CheckpointFolder::ValidatingOf(path_)));
   found_aside_.reset();
   const auto& newest = folder.newest();
   // The run may have gone back to an earlier checkpoint.

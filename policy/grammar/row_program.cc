@@ -147,7 +147,7 @@ class Lowering {
   // Broadcasting as torch does it: an element wins over row and column; a squeezed row would be
   // broadcast along the wrong dimension.
   Result<Value> LowerElementwise(const Expr& expr) {
-    Expr lowered{.kind = ExprKind::kCall, .name = expr.name};
+    Expr lowered = expr;
     Shape shape = Shape::kUniform;
     const auto join = [&](Shape other) {
       if (shape == other || other == Shape::kUniform) return true;
@@ -159,26 +159,15 @@ class Lowering {
       shape = shape == Shape::kUniform ? other : Shape::kElement;
       return true;
     };
-    const std::string misfit =
-        fmt::format("`{}` broadcasts in a way the family does not know", expr.name);
-    for (const ExprPtr& arg : expr.args) {
-      if (arg->kind == ExprKind::kString) {
-        lowered.args.push_back(arg);
-        continue;
-      }
+    const auto lower = [&](ExprPtr& arg) -> Status {
+      if (arg->kind == ExprKind::kString) return {};
       ASSIGN_OR_RETURN(const Value value, Lower(*arg));
-      if (!join(value.shape)) return Unfit(misfit);
-      lowered.args.push_back(value.expr);
-    }
-    for (const auto& [key, arg] : expr.keywords) {
-      if (arg->kind == ExprKind::kString) {
-        lowered.keywords.emplace_back(key, arg);
-        continue;
-      }
-      ASSIGN_OR_RETURN(const Value value, Lower(*arg));
-      if (!join(value.shape)) return Unfit(misfit);
-      lowered.keywords.emplace_back(key, value.expr);
-    }
+      arg = value.expr;
+      if (join(value.shape)) return {};
+      return Unfit(fmt::format("`{}` broadcasts in a way the family does not know", expr.name));
+    };
+    for (ExprPtr& arg : lowered.args) RETURN_IF_ERROR(lower(arg));
+    for (auto& [key, arg] : lowered.keywords) RETURN_IF_ERROR(lower(arg));
     return Value{std::make_shared<Expr>(std::move(lowered)), shape};
   }
 
@@ -254,7 +243,8 @@ class Lowering {
     if (value.shape != Shape::kColumn) return Unfit("a weight does not have one value per column");
     return std::optional(value.expr);
   }
-  Result<ExprPtr> Uniform(const ExprPtr& arg) {
+  Result<ExprPtr> Uniform(const ExprPtr& arg, double fallback = 0) {
+    if (!arg) return Number(fallback);
     ASSIGN_OR_RETURN(const Value value, Lower(*arg));
     if (value.shape != Shape::kUniform) return Unfit("eps is not a number");
     return value.expr;
@@ -278,11 +268,7 @@ class Lowering {
     ASSIGN_OR_RETURN(const ExprPtr of, Element(Argument(call, 0, "input")));
     ASSIGN_OR_RETURN(const auto weight, PerColumn(Argument(call, 2, "weight")));
     ASSIGN_OR_RETURN(const auto bias, PerColumn(Argument(call, 3, "bias")));
-    const ExprPtr eps_argument = Argument(call, 4, "eps");
-    ExprPtr eps = Number(1e-5);
-    if (eps_argument) {
-      ASSIGN_OR_RETURN(eps, Uniform(eps_argument));
-    }
+    ASSIGN_OR_RETURN(const ExprPtr eps, Uniform(Argument(call, 4, "eps"), 1e-5));
     const ExprPtr mean = Reduce(RowReduce::kMean, of, "row_mean");
     const ExprPtr centred = Call("sub", {of, mean});
     ExprPtr variance;
@@ -306,11 +292,7 @@ class Lowering {
       return Unfit("the norm is not the 2-norm");
     if (!IsLastDim(Argument(call, 2, "dim"))) return Unfit("it reduces another dimension");
     ASSIGN_OR_RETURN(const ExprPtr of, Element(Argument(call, 0, "input")));
-    const ExprPtr eps_argument = Argument(call, 3, "eps");
-    ExprPtr eps = Number(1e-12);
-    if (eps_argument) {
-      ASSIGN_OR_RETURN(eps, Uniform(eps_argument));
-    }
+    ASSIGN_OR_RETURN(const ExprPtr eps, Uniform(Argument(call, 3, "eps"), 1e-12));
     const ExprPtr sum = Reduce(RowReduce::kSum, Call("mul", {of, of}), "sum_square");
     return Value{Call("div", {of, Call("maximum", {Call("sqrt", {sum}), eps})}), Shape::kElement};
   }

@@ -183,15 +183,8 @@ void ModelClient::Loop::BeginPoll(const ModelServer& server, size_t replica) {
   auto poll = std::make_unique<LoadPoll>(&server, replica);
   const HttpEndpoint& endpoint = server.replicas.at(replica).server;
   const std::string path(FindLoadRoute(server.dialect->name)->path);
-  poll->transfer.emplace(
-      endpoint, UrlOfPath(endpoint, path), "", kLoadPollTimeout,
-      [](char* bytes, size_t one, size_t count, void* to) -> size_t {
-        auto& received = *static_cast<std::string*>(to);
-        if (received.size() > kMostLoadBytes) return 0;  // This ends the transfer.
-        received.append(bytes, one * count);
-        return one * count;
-      },
-      &poll->received);
+  poll->transfer.emplace(endpoint, UrlOfPath(endpoint, path), "", kLoadPollTimeout,
+                         AppendUpTo<kMostLoadBytes>, &poll->received);
   CURL* easy = poll->transfer->easy();
   curl_multi_add_handle(multi, easy);
   polls[easy] = std::move(poll);

@@ -1,10 +1,8 @@
 #include "policy/llm/model_room.h"
 
-#include <condition_variable>
-#include <mutex>
-
 #include "common/model/runs/policy_kind.h"
 #include "common/runtime/log.h"
+#include "common/runtime/pause.h"
 #include "common/serving/http_call.h"
 
 namespace warpsmith {
@@ -14,13 +12,8 @@ constexpr Duration kCheckpointPoll = std::chrono::seconds(2);
 
 // The replicas take turns, so that the others keep sampling during an update.
 void FollowCheckpoints(const std::vector<WeightUpdates*>& replicas, const std::stop_token& stop) {
-  std::mutex mutex;
-  std::condition_variable_any stopped;
-  std::unique_lock lock(mutex);
-  while (!stop.stop_requested()) {
+  for (Duration pause{}; Pause(stop, pause); pause = kCheckpointPoll)
     for (WeightUpdates* replica : replicas) replica->Look();
-    stopped.wait_for(lock, stop, kCheckpointPoll, [] { return false; });
-  }
 }
 
 }  // namespace

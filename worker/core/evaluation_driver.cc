@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "common/model/devices/worker_parts.h"
 #include "common/model/outcomes/outcome.h"
 #include "common/model/outcomes/unsupported.h"
 #include "common/model/runs/policy_kind.h"

@@ -1,8 +1,6 @@
 #include "worker/shell/clockd_watch.h"
 
-#include <condition_variable>
-#include <mutex>
-
+#include "common/runtime/pause.h"
 #include "worker/clockd/client.h"
 
 namespace warpsmith {
@@ -22,11 +20,7 @@ std::jthread WatchClockd(const std::filesystem::path& directory, Duration interv
                          std::function<void(WorkerEvent)> tell) {
   if (directory.empty() || interval == Duration::zero()) return {};
   return std::jthread([directory, interval, tell = std::move(tell)](const std::stop_token& stop) {
-    std::mutex mutex;
-    std::unique_lock lock(mutex);
-    std::condition_variable_any stopped;
-    while (!stopped.wait_for(lock, stop, interval, [&] { return stop.stop_requested(); }))
-      tell(AskLockableGpus(directory));
+    while (Pause(stop, interval)) tell(AskLockableGpus(directory));
   });
 }
 

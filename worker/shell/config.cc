@@ -1,7 +1,5 @@
 #include "worker/shell/config.h"
 
-#include <sstream>
-
 #include "common/metrics/server.h"
 
 namespace warpsmith {
@@ -102,15 +100,6 @@ Result<ConfigAction> LoadConfig(int argc, const char* const* argv, WorkerConfig*
       "simulated_trouble", &config->simulated_trouble,
       {.purpose = "probability of a simulated infrastructure failure", .least = 0, .most = 1});
   return table.Load(argc, argv);
-}
-
-std::vector<std::string> SplitWords(const std::string& list) {
-  std::vector<std::string> words;
-  std::istringstream in(list);
-  for (std::string word; std::getline(in, word, ',');) {
-    if (!word.empty()) words.push_back(word);
-  }
-  return words;
 }
 
 }  // namespace warpsmith

@@ -45,7 +45,4 @@ struct WorkerConfig {
 // Reads flags, file and environment; see common/runtime/config.h.
 Result<ConfigAction> LoadConfig(int argc, const char* const* argv, WorkerConfig* config);
 
-// "grammar,random" -> its words.
-std::vector<std::string> SplitWords(const std::string& list);
-
 }  // namespace warpsmith

@@ -10,6 +10,7 @@
 #include <optional>
 
 #include "common/base/parse.h"
+#include "common/base/text.h"
 #include "common/model/devices/device_kind.h"
 #include "common/model/runs/policy_kind.h"
 #include "common/net/zmq_transport.h"
@@ -127,7 +128,8 @@ Result<std::unique_ptr<Evaluator>> MakeEvaluator(const WorkerConfig& config, con
     RETURN_IF_ERROR(MakeDirectories(baselines));
   }
   std::vector<int> reserved;
-  for (const std::string& word : SplitWords(config.reserved_gpus)) {
+  for (const std::string_view word : SplitAt(config.reserved_gpus, ',')) {
+    if (word.empty()) continue;
     const auto index = ParseWhole<int>(word);
     if (!index) return Fail(ErrorCode::kInvalidInput, "reserved_gpus: write GPU indices, as 0,1");
     reserved.push_back(*index);
@@ -182,7 +184,9 @@ Result<Exit> RunWorkerProcess(const WorkerConfig& config, StopSignals& signals) 
   ASSIGN_OR_RETURN(const UniqueFd lock, LockDirectory(config.directory, "worker"));
   const fs::path policy = config.policy_program.empty() ? ProgramDirectory() / "warpsmith-policy"
                                                         : fs::path(config.policy_program);
-  std::vector<std::string> policies = SplitWords(config.policies);
+  std::vector<std::string> policies;
+  for (const std::string_view kind : SplitAt(config.policies, ','))
+    if (!kind.empty()) policies.emplace_back(kind);
   for (const std::string_view kind : {std::string_view("llm"), kTrainedLlm})
     if (!config.models.empty() && std::ranges::find(policies, kind) == policies.end())
       policies.emplace_back(kind);

@@ -446,10 +446,5 @@ TEST_F(WorkerProcess, RefusesAShareOutsideItsNode) {
   EXPECT_NE(Log().find("write K/N"), std::string::npos) << Log();
 }
 
-TEST(WorkerConfigText, SplitsWords) {
-  EXPECT_EQ(SplitWords("grammar,random"), (std::vector<std::string>{"grammar", "random"}));
-  EXPECT_TRUE(SplitWords("").empty());
-}
-
 }  // namespace
 }  // namespace warpsmith

@@ -34,21 +34,18 @@ Result<int> RunBackup(const BackupOptions& options) {
   const std::filesystem::path store = std::filesystem::path(options.directory) / "store.sqlite";
   if (options.file.empty()) {
     RETURN_IF_ERROR(CheckStore(store));
-    RETURN_IF_ERROR(WriteStdout(store.string() + " is intact\n"));
-    return 0;
+    return PrintResult(store.string() + " is intact\n");
   }
   RETURN_IF_ERROR(BackUpTo(in_postgres ? options.database : options.directory, options.file));
-  RETURN_IF_ERROR(WriteStdout(fmt::format("{} is a verified backup of {}\n", options.file,
-                                          in_postgres ? "the database" : store.string())));
-  return 0;
+  return PrintResult(fmt::format("{} is a verified backup of {}\n", options.file,
+                                 in_postgres ? "the database" : store.string()));
 }
 
 Result<int> RunMigrate(const BackupOptions& options) {
   ASSIGN_OR_RETURN(const int64_t rows, MoveStoreToPostgres(options.directory, options.database));
-  RETURN_IF_ERROR(WriteStdout(fmt::format(
+  return PrintResult(fmt::format(
       "moved {} rows; start the coordinator with --database. The previous store is {}\n", rows,
-      (std::filesystem::path(options.directory) / kMovedStore).string())));
-  return 0;
+      (std::filesystem::path(options.directory) / kMovedStore).string()));
 }
 
 }  // namespace warpsmith

@@ -20,7 +20,6 @@
 #include "tools/warpsmith/cluster/server_check.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/process/programs.h"
-#include "tools/warpsmith/terminal/show.h"
 #include "worker/clockd/client.h"
 
 namespace warpsmith {

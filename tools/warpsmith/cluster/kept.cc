@@ -3,10 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <condition_variable>
 #include <cstring>
 
 #include "common/runtime/files.h"
+#include "common/runtime/pause.h"
 
 namespace warpsmith {
 namespace {
@@ -38,14 +38,6 @@ std::string LastWords(const std::string& log) {
   std::string_view words = std::string_view(*text).substr(0, text->find_last_not_of("\n ") + 1);
   words.remove_prefix(words.rfind('\n') + 1);
   return words.empty() || words.size() > kMost ? "" : ": " + std::string(words);
-}
-
-// Sleeps unless stopped first.
-void Pause(const std::stop_token& stop, Duration duration) {
-  std::mutex mutex;
-  std::condition_variable_any waiting;
-  std::unique_lock lock(mutex);
-  waiting.wait_for(lock, stop, duration, [] { return false; });
 }
 
 }  // namespace
@@ -109,7 +101,7 @@ void Kept::Run(std::stop_token stop) {
     options_.notice(fmt::format("{} {}; it starts again in {:.1f} s{}", options_.name, ending,
                                 std::chrono::duration<double>(wait).count(),
                                 cannot_work ? LastWords(log) : ""));
-    Pause(stop, wait);
+    (void)Pause(stop, wait);
   }
 }
 

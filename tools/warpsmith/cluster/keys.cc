@@ -51,18 +51,11 @@ class KeyFolder {
 
   // All keys of the name, or all but the newest.
   Status Remove(const std::string& name, bool only_old) {
-    std::vector<KeyedPeer> left;
-    bool newest = true;
-    for (auto peer = peers_.rbegin(); peer != peers_.rend(); ++peer) {
-      if (peer->who.name != name) {
-        left.push_back(*peer);
-      } else if (newest && only_old) {
-        left.push_back(*peer);
-        newest = false;
-      }
-    }
-    std::ranges::reverse(left);
-    peers_ = std::move(left);
+    const auto has_name = [&](const KeyedPeer& peer) { return peer.who.name == name; };
+    const auto newest = std::find_if(peers_.rbegin(), peers_.rend(), has_name);
+    const std::string kept = only_old && newest != peers_.rend() ? newest->public_key : "";
+    std::erase_if(peers_,
+                  [&](const auto& peer) { return has_name(peer) && peer.public_key != kept; });
     RETURN_IF_ERROR(WritePeers(list(), peers_));
     std::error_code ignored;
     if (!only_old) fs::remove(KeyOf(name), ignored);

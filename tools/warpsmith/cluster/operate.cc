@@ -3,7 +3,6 @@
 
 #include "common/base/parse.h"
 #include "common/client/client.h"
-#include "common/runtime/files.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/terminal/progress.h"
 #include "tools/warpsmith/terminal/sharing.h"
@@ -14,8 +13,7 @@ namespace {
 Result<int> Change(const std::string& coordinator, const ClientRequest& request) {
   ASSIGN_OR_RETURN(auto client, Client::Connect(coordinator));
   ASSIGN_OR_RETURN(const auto status, client.Ask<RunStatus>(request));
-  RETURN_IF_ERROR(WriteStdout(Summary(status)));
-  return 0;
+  return PrintResult(Summary(status));
 }
 
 // A number, or "none"; nothing where nothing was said.
@@ -69,8 +67,7 @@ Result<int> RunQuota(const QuotaOptions& options) {
                                             ? "no tenant has submitted work yet"
                                             : "no work and no quota of tenant " + options.tenant);
   }
-  RETURN_IF_ERROR(WriteStdout(ShowTenants(tenants)));
-  return 0;
+  return PrintResult(ShowTenants(tenants));
 }
 
 }  // namespace warpsmith

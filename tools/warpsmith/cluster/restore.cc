@@ -6,11 +6,9 @@
 #include <algorithm>
 #include <filesystem>
 #include <limits>
-#include <optional>
 #include <string>
 #include <utility>
 
-#include "common/model/runs/run_history.h"
 #include "common/objects/cluster_names.h"
 #include "common/objects/prefix_owner.h"
 #include "common/runtime/files.h"
@@ -156,8 +154,7 @@ Result<int> RunRestore(const BackupOptions& options) {
     RETURN_IF_ERROR(
         RestoreStoreToPostgres(source.file, options.directory, options.database, plan.used));
   }
-  RETURN_IF_ERROR(WriteStdout(outcome + "\n" + plan.report));
-  return 0;
+  return PrintResult(outcome + "\n" + plan.report);
 }
 
 }  // namespace warpsmith

@@ -1,7 +1,6 @@
 // warpsmith status: the cluster, one run, or one job.
 #include "common/client/client.h"
 #include "common/client/json.h"
-#include "common/runtime/files.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/terminal/progress.h"
 #include "tools/warpsmith/terminal/show.h"
@@ -36,20 +35,16 @@ Result<int> RunStatusCommand(const StatusOptions& options) {
   ASSIGN_OR_RETURN(auto client, Client::Connect(options.coordinator));
   if (options.job) {
     ASSIGN_OR_RETURN(const auto job, client.Ask<JobStatus>(GetJob{JobId(*options.job)}));
-    RETURN_IF_ERROR(WriteStdout(options.json ? StatusJson(job) + "\n" : ShowJob(job)));
-    return 0;
+    return PrintResult(options.json ? StatusJson(job) + "\n" : ShowJob(job));
   }
   if (options.run) {
     ASSIGN_OR_RETURN(const auto run, client.Ask<RunStatus>(GetRun{RunId(*options.run)}));
-    RETURN_IF_ERROR(WriteStdout(options.json ? StatusJson(run) + "\n"
-                                             : Summary(run, FetchHeadline(client, run))));
-    return 0;
+    return PrintResult(options.json ? StatusJson(run) + "\n"
+                                    : Summary(run, FetchHeadline(client, run)));
   }
   ASSIGN_OR_RETURN(const auto cluster, client.Ask<ClusterStatus>(GetCluster{}));
-  RETURN_IF_ERROR(WriteStdout(options.json
-                                  ? StatusJson(cluster) + "\n"
-                                  : ShowCluster(cluster, FetchHeadlines(client, cluster))));
-  return 0;
+  return PrintResult(options.json ? StatusJson(cluster) + "\n"
+                                  : ShowCluster(cluster, FetchHeadlines(client, cluster)));
 }
 
 }  // namespace warpsmith

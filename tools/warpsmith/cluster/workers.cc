@@ -3,7 +3,6 @@
 
 #include "common/base/parse.h"
 #include "common/client/client.h"
-#include "common/runtime/files.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/terminal/show.h"
 
@@ -13,11 +12,10 @@ Result<int> RunDrain(const DrainOptions& options) {
   ASSIGN_OR_RETURN(auto client, Client::Connect(options.coordinator));
   ASSIGN_OR_RETURN(const auto worker, client.Ask<WorkerStatus>(DrainWorker{
                                           options.worker, std::chrono::seconds(options.grace_s)}));
-  RETURN_IF_ERROR(WriteStdout(
+  return PrintResult(
       fmt::format("{} is draining: it gets no new work, and holds {} job{}. `warpsmith status` "
                   "shows it until it exits.\n",
-                  worker.place, worker.jobs_leased, worker.jobs_leased == 1 ? "" : "s")));
-  return 0;
+                  worker.place, worker.jobs_leased, worker.jobs_leased == 1 ? "" : "s"));
 }
 
 Result<int> RunCordon(const CordonOptions& options) {
@@ -31,9 +29,8 @@ Result<int> RunCordon(const CordonOptions& options) {
   ASSIGN_OR_RETURN(auto client, Client::Connect(options.coordinator));
   ASSIGN_OR_RETURN(const auto worker, client.Ask<WorkerStatus>(request));
   const std::string cordons = ShowCordons(worker);
-  RETURN_IF_ERROR(WriteStdout(cordons.empty() ? worker.place + " gets new work on all its devices\n"
-                                              : cordons));
-  return 0;
+  return PrintResult(cordons.empty() ? worker.place + " gets new work on all its devices\n"
+                                     : cordons);
 }
 
 }  // namespace warpsmith

@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "common/client/client.h"
-#include "common/model/runs/run.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
 #include "common/runtime/signals.h"

@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <chrono>
 #include <fstream>
-#include <optional>
 #include <set>
 #include <utility>
 #include <variant>

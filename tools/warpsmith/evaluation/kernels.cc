@@ -7,7 +7,6 @@
 #include <set>
 
 #include "common/model/outcomes/advice.h"
-#include "common/model/outcomes/outcome.h"
 #include "common/model/tasks/task.h"
 #include "common/suite/plan_file.h"
 #include "common/suite/resolve.h"

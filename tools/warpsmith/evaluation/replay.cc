@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-
 #include "common/model/outcomes/outcome.h"
 #include "common/model/outcomes/resized_cases.h"
 #include "tools/warpsmith/evaluation/explain.h"

@@ -5,7 +5,6 @@
 #include <cerrno>
 #include <cstring>
 
-#include "common/runtime/install.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/process/programs.h"
 

@@ -4,11 +4,11 @@
 #include <unistd.h>
 
 #include <cstdlib>
-#include <sstream>
 
+#include "common/base/text.h"
 #include "common/runtime/install.h"
 #include "common/runtime/python_command.h"
-#include "common/runtime/subprocess.h"
+#include "common/runtime/run_to_end.h"
 
 namespace warpsmith {
 namespace {
@@ -25,10 +25,8 @@ bool Has(const std::string& python, const std::vector<std::string>& modules) {
                   "sys.exit(not all(map(importlib.util.find_spec, sys.argv[1:])))"};
   options.argv.insert(options.argv.end(), modules.begin(), modules.end());
   options.stdout_path = options.stderr_path = "/dev/null";
-  auto child = Subprocess::Start(options);
-  if (!child) return false;
-  const auto exit = child->Wait(std::chrono::seconds(60));
-  return exit && exit->status == 0;
+  const auto child = RunToEnd(std::move(options), {.limit = std::chrono::seconds(60)});
+  return child && child->status == 0;
 }
 
 }  // namespace
@@ -44,8 +42,7 @@ Result<std::string> OwnProgram(const std::string& name) {
 Result<std::string> SystemProgram(const std::string& name) {
   if (const auto beside = ProgramDirectory() / name; CanRun(beside)) return beside.string();
   const char* path = std::getenv("PATH");
-  std::istringstream folders(path ? path : "/usr/local/bin:/usr/bin:/bin");
-  for (std::string folder; std::getline(folders, folder, ':');)
+  for (const std::string_view folder : SplitAt(path ? path : "/usr/local/bin:/usr/bin:/bin", ':'))
     if (const auto candidate = std::filesystem::path(folder) / name; CanRun(candidate))
       return candidate.string();
   return Fail(

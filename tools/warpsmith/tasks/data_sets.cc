@@ -3,7 +3,6 @@
 #include <fnmatch.h>
 
 #include <filesystem>
-#include <optional>
 
 #include "common/runtime/install.h"
 #include "common/runtime/run_to_end.h"

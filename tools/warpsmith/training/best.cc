@@ -1,7 +1,6 @@
 // warpsmith best: the best kernels of a run.
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <filesystem>
 #include <set>
 

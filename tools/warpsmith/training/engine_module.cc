@@ -2,7 +2,6 @@
 
 #include "common/runtime/python_command.h"
 #include "common/runtime/run_to_end.h"
-#include "tools/warpsmith/process/programs.h"
 
 namespace warpsmith {
 

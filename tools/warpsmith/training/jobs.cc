@@ -24,26 +24,23 @@ Result<int> RunCancel(const CancelOptions& options) {
   ASSIGN_OR_RETURN(auto client, Client::Connect(options.coordinator));
   if (!options.suite.empty()) {
     ASSIGN_OR_RETURN(const auto ended, client.Ask<SuiteCancelled>(CancelSuite{options.suite}));
-    RETURN_IF_ERROR(WriteStdout(
+    return PrintResult(
         ended == SuiteCancelled{}
             ? fmt::format("suite {} has no active work; `warpsmith status` lists what is active\n",
                           options.suite)
             : fmt::format("suite {}: cancelled; runs: {}, evaluation jobs: {}\n", options.suite,
-                          ended.runs, ended.lists)));
-    return 0;
+                          ended.runs, ended.lists));
   }
   if (options.job) {
     ASSIGN_OR_RETURN(const auto job, client.Ask<JobStatus>(CancelEvaluation{JobId(*options.job)}));
-    RETURN_IF_ERROR(WriteStdout(ShowJob(job)));
-    return 0;
+    return PrintResult(ShowJob(job));
   }
   ASSIGN_OR_RETURN(const auto before, client.Ask<RunStatus>(GetRun{RunId(*options.run)}));
   ASSIGN_OR_RETURN(const auto status, client.Ask<RunStatus>(CancelRun{RunId(*options.run)}));
   std::string text = Summary(status);
   if (before.state == RunState::kRunning && before.jobs_leased > 0)
     text += fmt::format("  running episodes that end without a result: {}\n", before.jobs_leased);
-  RETURN_IF_ERROR(WriteStdout(text));
-  return 0;
+  return PrintResult(text);
 }
 
 Result<int> RunRetry(const RetryOptions& options) {
@@ -73,8 +70,7 @@ Result<int> RunRetry(const RetryOptions& options) {
     orders.candidates.push_back(std::move(job.list->candidates[i]));
   }
   if (places.empty()) {
-    RETURN_IF_ERROR(WriteStdout("every candidate of this job has a verdict\n"));
-    return 0;
+    return PrintResult("every candidate of this job has a verdict\n");
   }
   int status = 0;
   orders.show = [&, task = orders.task, candidates = orders.candidates](

@@ -71,9 +71,8 @@ Result<int> ExportAtLearner(const ExportModelOptions& options, const std::string
       DownloadExport(client, {.run = run, .best = options.best, .merge = options.merge}, output,
                      [&] { return signals.requested(); }));
   WarnOfFailure(failure, version);
-  RETURN_IF_ERROR(WriteStdout(fmt::format("downloaded version {} of run {} to {}\n",
-                                          Printable(version), options.run, output)));
-  return 0;
+  return PrintResult(fmt::format("downloaded version {} of run {} to {}\n", Printable(version),
+                                 options.run, output));
 }
 
 Result<int> ExportToObjectStore(ExportModelOptions options) {
@@ -86,8 +85,7 @@ Result<int> ExportToObjectStore(ExportModelOptions options) {
   ASSIGN_OR_RETURN(const int status, RunExportModel(options));
   if (status != 0) return status;
   RETURN_IF_ERROR(objects.Put(options.output, ""));
-  RETURN_IF_ERROR(WriteStdout("uploaded the model to " + url + "\n"));
-  return 0;
+  return PrintResult("uploaded the model to " + url + "\n");
 }
 
 }  // namespace

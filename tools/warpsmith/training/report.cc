@@ -98,19 +98,6 @@ Result<Json> FetchEpisodes(Client& client, const std::vector<TrajectoryId>& want
   return episodes;
 }
 
-// Returns all samples of a validation round, without their kernels.
-Result<std::vector<ValidationSample>> FetchRoundForReport(Client& client, RunId run,
-                                                          uint32_t round) {
-  std::vector<ValidationSample> samples;
-  for (bool more = true; more;) {
-    const GetValidationSamples ask{.run = run, .round = round, .first = samples.size()};
-    ASSIGN_OR_RETURN(auto page, client.Ask<ValidationSamples>(ask, kFetchLimit));
-    more = page.more && !page.samples.empty();
-    std::ranges::move(page.samples, std::back_inserter(samples));
-  }
-  return samples;
-}
-
 // Returns the sample with its kernel and its counts, and stores its task's definition in `task`.
 Result<Json> FetchTypicalSample(Client& client, RunId run, uint32_t round,
                                 const TypicalSample& typical, Task* task) {
@@ -130,25 +117,22 @@ Result<Json> FetchValidationExamples(Client& client, RunId run, const History& h
   if (history.validations.size() < 2) return Json();
   const uint32_t first = history.validations.front().number;
   const uint32_t last = history.validations.back().number;
-  ASSIGN_OR_RETURN(const auto before, FetchRoundForReport(client, run, first));
-  ASSIGN_OR_RETURN(const auto after, FetchRoundForReport(client, run, last));
-  const ValidationExamples chosen = ChooseValidationExamples(before, after);
+  ASSIGN_OR_RETURN(const auto before, FetchValidationSamples(client, run, first, {}, kFetchLimit));
+  ASSIGN_OR_RETURN(const auto after, FetchValidationSamples(client, run, last, {}, kFetchLimit));
+  const ValidationExamples chosen = ChooseValidationExamples(before.samples, after.samples);
 
-  Json json = Json::object();
-  json["ranked_tasks"] = chosen.ranked_tasks;
-  json["lost_tasks"] = chosen.lost_tasks;
-  json["solved_tasks"] = chosen.solved_tasks;
-  json["examples"] = Json::array();
+  Json json = {{"ranked_tasks", chosen.ranked_tasks},
+               {"lost_tasks", chosen.lost_tasks},
+               {"solved_tasks", chosen.solved_tasks},
+               {"examples", Json::array()}};
   for (const ValidationExample& example : chosen.examples) {
     Task task{.id = example.after.sample.task};
     ASSIGN_OR_RETURN(Json earlier, FetchTypicalSample(client, run, first, example.before, &task));
     ASSIGN_OR_RETURN(Json later, FetchTypicalSample(client, run, last, example.after, &task));
-    Json shown = Json::object();
-    shown["rule"] = std::string(example.rule);
-    shown["task"] = ToJson(task);
-    shown["before"] = std::move(earlier);
-    shown["after"] = std::move(later);
-    json["examples"].push_back(std::move(shown));
+    json["examples"].push_back({{"rule", std::string(example.rule)},
+                                {"task", ToJson(task)},
+                                {"before", std::move(earlier)},
+                                {"after", std::move(later)}});
   }
   return json;
 }
@@ -157,9 +141,7 @@ Result<int> DrawPage(const std::string& module, const std::string& output,
                      const std::vector<std::string>& texts) {
   ASSIGN_OR_RETURN(const int status, WriteHtmlPage(module, output, texts));
   if (status != 0) return status;
-  RETURN_IF_ERROR(
-      WriteStdout(fmt::format("page: {}\n", std::filesystem::absolute(output).string())));
-  return 0;
+  return PrintResult(fmt::format("page: {}\n", std::filesystem::absolute(output).string()));
 }
 
 // A task without a board may be correctly named, so this is a hint and not an error.

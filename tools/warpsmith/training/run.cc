@@ -4,7 +4,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -103,11 +102,10 @@ Result<int> Follow(Client& client, RunId run, StopSignals& signals) {
     WaitForStop(signals, kLook);
   }
   display.End();
-  RETURN_IF_ERROR(
-      WriteStdout(fmt::format("detached: run {0} continues. Watch it again with: warpsmith run "
-                              "--follow {0}\nend it with: warpsmith cancel {0}\n",
-                              run.value())));
-  return 0;
+  return PrintResult(
+      fmt::format("detached: run {0} continues. Watch it again with: warpsmith run "
+                  "--follow {0}\nend it with: warpsmith cancel {0}\n",
+                  run.value()));
 }
 
 // Before anything is spent: tasks that the policy cannot write for are named, all of them, and left
@@ -189,8 +187,7 @@ Result<int> RunRun(const RunOptions& options) {
 Result<int> RunRestart(const RestartOptions& options) {
   ASSIGN_OR_RETURN(auto client, Client::Connect(options.coordinator));
   ASSIGN_OR_RETURN(const auto status, client.Ask<RunStatus>(RestartRun{RunId(options.run)}));
-  RETURN_IF_ERROR(WriteStdout(Summary(status)));
-  return 0;
+  return PrintResult(Summary(status));
 }
 
 Result<int> RunDelete(const DeleteOptions& options) {

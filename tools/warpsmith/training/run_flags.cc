@@ -6,6 +6,10 @@
 namespace warpsmith {
 namespace {
 
+void AddRun(CLI::App* app, auto& run, const char* help) {
+  app->add_option("run", run, help)->required()->transform(RunNumber());
+}
+
 void AddOperating(CLI::App* app, Invocation* action) {
   auto pause = Add<PauseOptions>(app, action, "pause",
                                  "stop assigning a run's jobs; jobs in progress finish",
@@ -13,17 +17,13 @@ void AddOperating(CLI::App* app, Invocation* action) {
   auto resume = Add<PauseOptions>(app, action, "resume", "resume a paused run",
                                   "warpsmith resume 1", kAsking, RunResume);
   for (const auto& command : {pause, resume}) {
-    command.app->add_option("run", command.options->run, "number of the run")
-        ->required()
-        ->transform(RunNumber());
+    AddRun(command.app, command.options->run, "number of the run");
     AddCoordinator(command.app, &command.options->coordinator);
   }
 
   auto priority = Add<PriorityOptions>(app, action, "priority", "change a run's priority class",
                                        "warpsmith priority 1 high", kAsking, RunPriority);
-  priority.app->add_option("run", priority.options->run, "number of the run")
-      ->required()
-      ->transform(RunNumber());
+  AddRun(priority.app, priority.options->run, "number of the run");
   priority.app
       ->add_option("class", priority.options->priority,
                    "priority class; higher classes are scheduled first")
@@ -115,18 +115,14 @@ void AddRuns(CLI::App* app, Invocation* action) {
   auto restart = Add<RestartOptions>(app, action, "restart",
                                      "retrain a run from the start after its checkpoints were lost",
                                      "warpsmith restart 1", kAsking, RunRestart);
-  restart.app->add_option("run", restart.options->run, "number of the run")
-      ->required()
-      ->transform(RunNumber());
+  AddRun(restart.app, restart.options->run, "number of the run");
   AddCoordinator(restart.app, &restart.options->coordinator);
 
   auto remove =
       Add<DeleteOptions>(app, action, "delete",
                          "permanently delete finished runs; the leaderboard keeps their kernels",
                          "warpsmith delete 3", kAsking, RunDelete);
-  remove.app->add_option("run", remove.options->runs, "numbers of runs")
-      ->required()
-      ->transform(RunNumber());
+  AddRun(remove.app, remove.options->runs, "numbers of runs");
   AddCoordinator(remove.app, &remove.options->coordinator);
 
   AddOperating(app, action);
@@ -188,9 +184,7 @@ void AddLanguageModels(CLI::App* app, Invocation* action) {
       "warpsmith export 3 -o my-adapter",
       "0 written; 2 bad input, or no such checkpoint; 6 corrupt checkpoint; 70 internal.",
       RunExportModel);
-  model.app->add_option("run", model.options->run, "number of a trained_llm run")
-      ->required()
-      ->transform(RunNumber());
+  AddRun(model.app, model.options->run, "number of a trained_llm run");
   model.app->add_option("-o,--output", model.options->output,
                         "new folder, or s3://BUCKET/PREFIX (default: run-N-model)");
   model.app->add_flag("--merge", model.options->merge,
