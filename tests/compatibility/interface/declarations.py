@@ -17,6 +17,11 @@ COMPONENTS = (
     "tests/simulation",
 )
 SCRIPTS = ("tools/*", "benchmarks/*/*", "tests/*/*", "python/src/warpsmith/*.py")
+# A script that contains one of these texts also has the flags that the file declares.
+SHARED_FLAGS = {
+    "with_bin=True": "benchmarks/harness.py",
+    "add_selection_flags(": "benchmarks/optimize/task_sets.py",
+}
 FLAG_LITERAL = re.compile(r'"(--[a-z][a-z-]*)"')
 
 
@@ -93,6 +98,8 @@ def script_items(root: Path) -> Items:
         yield f"script {script}", ""
         if is_module or "python" in text.partition("\n")[0]:
             yield from argparse_items(script, text)
+            for file in (file for use, file in SHARED_FLAGS.items() if use in text):
+                yield from argparse_items(script, (root / file).read_text())
             continue
         for labels in re.findall(r"^\s*(-[-\w |]*)\)", text, re.MULTILINE):
             for flag in labels.split("|"):
