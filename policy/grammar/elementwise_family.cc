@@ -259,7 +259,7 @@ std::string ElementwiseFamily::Write(const Task& task, DeviceKind device,
   }
 
   const ElementwiseText text = WriteElementwise(
-      *chain->expression, leaves, chosen["math"] == "fast" ? MathMode::kFast : MathMode::kExact);
+      *chain->expression, leaves, chosen["math"] == "fast" ? MathStyle::kFast : MathStyle::kExact);
   std::string helpers;
   for (const auto& [name, definition] : text.helpers) helpers += definition + "\n";
 

@@ -162,8 +162,8 @@ enum Binding { kSum = 1, kProduct = 2, kAtom = 3 };
 
 class Writer {
  public:
-  Writer(const std::map<std::string, std::string>& leaves, MathMode math)
-      : leaves_(leaves), fast_(math == MathMode::kFast) {}
+  Writer(const std::map<std::string, std::string>& leaves, MathStyle math)
+      : leaves_(leaves), fast_(math == MathStyle::kFast) {}
 
   // The text, in brackets where it binds less tightly than `least`.
   std::string Write(const Expr& expr, Binding least) {
@@ -243,7 +243,7 @@ bool HasFastMath(const Expr& expr) {
 }
 
 ElementwiseText WriteElementwise(const Expr& expr, const std::map<std::string, std::string>& leaves,
-                                 MathMode math) {
+                                 MathStyle math) {
   Writer writer(leaves, math);
   ElementwiseText text;
   text.expression = writer.Write(expr, kSum);

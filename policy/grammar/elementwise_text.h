@@ -16,7 +16,7 @@ namespace warpsmith {
 
 // Exact: the functions of CUDA's math library. Fast: hardware approximations, which are quicker and
 // lose digits; whether a task's tolerance bears them is for the policy to learn.
-enum class MathMode { kExact, kFast };
+enum class MathStyle { kExact, kFast };
 
 // Whether the tree is made of known functions, numbers, and names that `is_leaf` knows.
 // kInvalidInput says what is not.
@@ -33,6 +33,6 @@ struct ElementwiseText {
 
 // `leaves` gives each name's text. The tree passed CheckElementwise.
 ElementwiseText WriteElementwise(const Expr& expr, const std::map<std::string, std::string>& leaves,
-                                 MathMode math);
+                                 MathStyle math);
 
 }  // namespace warpsmith

@@ -146,7 +146,7 @@ class RowWriter {
         device_(device),
         chosen_(chosen),
         program_(MustRead(task, ModeOf(chosen))),
-        math_(chosen["math"] == "fast" ? MathMode::kFast : MathMode::kExact),
+        math_(chosen["math"] == "fast" ? MathStyle::kFast : MathStyle::kExact),
         lanes_(chosen.Number("lanes")),
         rows_(chosen.Number("rows")),
         vec_(chosen.Number("vec")),
@@ -439,7 +439,7 @@ for (int k = 0; k < kVec; ++k) {
                        [&](const RowReduction* other) { return other->max == reduction.name; });
   }
 
-  const char* Exp() const { return math_ == MathMode::kFast ? "fast_exp" : "expf"; }
+  const char* Exp() const { return math_ == MathStyle::kFast ? "fast_exp" : "expf"; }
 
   // Element k of a part joins its accumulator. One for each k: independent chains, which a GPU
   // overlaps and a CPU turns into vector instructions, as long as nothing branches.
@@ -520,7 +520,7 @@ for (int k = 0; k < kVec; ++k) {
   const DeviceKind device_;
   const Choices chosen_;
   const RowProgram program_;
-  const MathMode math_;
+  const MathStyle math_;
   const int lanes_, rows_, vec_;
   const std::string cache_;
   std::map<std::string, std::string> leaves_;
