@@ -214,6 +214,12 @@ struct BindBuffers {
   buffers @1 :List(BufferHandle);
 }
 
+enum PlanPart {
+  whole @0;
+  setup @1;  # Only the plan's setup steps run.
+  call @2;  # Only the other steps run, on what the setup steps have left in the set.
+}
+
 struct RunPlan {
   # Run the plan once on each named set, in order. Timed: cold L2 before each, each run timed on the
   # device; untimed: no flush. `dirty_shared` fills shared memory with rubbish before.
@@ -222,6 +228,7 @@ struct RunPlan {
   dirtyShared @2 :Bool;
   dirt @3 :UInt32;  # which rubbish for the first set; the next ones count on
   limit @4 :Int64 $Record.type("Duration");  # The runner is killed after this time. 0: unknown.
+  part @5 :PlanPart;
 }
 
 struct ProfilePlan {

@@ -10,6 +10,7 @@ using import "device.capnp".MissingPart;
 using import "outcome.capnp".Depth;
 using import "outcome.capnp".Evaluation;
 using import "outcome.capnp".InfrastructureKind;
+using import "task.capnp".Protocol;
 using import "task.capnp".Task;
 using import "trajectory.capnp".Generation;
 using import "trajectory.capnp".AskSteps;
@@ -193,6 +194,7 @@ struct ScoreSummary $Record.message(26) {
   levels @9 :List(ScoreRow);
   publishedAtMs @10 :Int64;  # The coordinator sets it from the wall clock.
   tenant @11 :Text;  # The coordinator sets it to the tenant that the publisher is bound to, if any.
+  protocols @12 :List(Protocol);  # These are the protocols of its tasks, each once.
 }
 
 struct PutScore {

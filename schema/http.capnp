@@ -12,6 +12,7 @@ using import "run.capnp".DeviceFilter;
 using import "outcome.capnp".TaskQuery;
 using import "run.capnp".Priority;
 using import "task.capnp".HostCode;
+using import "task.capnp".Protocol;
 $Cxx.namespace("warpsmith::wire");
 
 struct EvaluationRequest {
@@ -38,6 +39,8 @@ struct EvaluationRequest {
   tolerance @19 :List(Float64) $Record.optional;  # It replaces `rtol` and `atol` of the floating-point outputs.
   hostCode @20 :List(HostCode) $Record.optional;  # It replaces the task's `host_code`.
   query @21 :TaskQuery;  # It needs `compile_only`. The candidates are ignored, and each result's `log` has the answer.
+  protocol @22 :Protocol;  # The `problem` is judged by this project's rules.
+  dtype @23 :Text;  # The `problem`'s module and inputs are cast to `float16` or `bfloat16`.
 }
 
 struct RepliesRequest {
@@ -99,6 +102,8 @@ struct SuiteRequest {
   task @2 :Text;  # the only task to return; empty: all
   problem @3 :Text;  # This member and the next are as in EvaluationRequest.
   exactSizes @4 :Bool;
+  protocol @5 :Protocol;  # This member and the next are as in EvaluationRequest.
+  dtype @6 :Text;
 }
 
 struct EvaluationPage {

@@ -11,6 +11,7 @@ using import "device.capnp".GpuState;
 using import "task.capnp".Case;
 using import "task.capnp".HostCode;
 using import "task.capnp".Precision;
+using import "task.capnp".Protocol;
 using import "plan.capnp".CandidateForm;
 using import "plan.capnp".KernelInfo;
 using import "plan.capnp".LibraryOp;
@@ -234,6 +235,7 @@ struct Correct {
   # It says how the candidate differs from PyTorch on an input with NaNs. It is empty if no difference
   # was found. Releases up to 0.5 did not check.
   resized @4 :ResizedCases $Record.optional;  # It is null if the solution ran on the task's cases.
+  setupSteps @5 :UInt32;  # This many steps depend only on weights, and run before the timed region.
 }
 
 enum InfrastructureKind {
@@ -416,6 +418,7 @@ struct Evaluation $Record.message(19) {
   # from 0 to 1. It is null if it was not measured.
   formulaReward @20 :FormulaReward $Record.optional;  # Only an evaluation job with a formula has it.
   hostCode @21 :HostCode;  # It is `direct` if the candidate ran directly, and never `auto`.
+  protocol @22 :Protocol;  # This is the task's.
 }
 
 enum RewardKind {

@@ -165,6 +165,7 @@ struct CompiledCandidate {
   # The host device sets these two for a profile.
   countingBinary @14 :Data;  # This executable counts its arithmetic and its memory accesses.
   whyScalar @15 :List(Text);  # Each kernel has an entry, as in StepProfile.
+  atomics @16 :Bool;  # The device code of a candidate with host code may use atomic operations.
 }
 
 enum BufferRole {
@@ -188,6 +189,7 @@ struct BufferSpec {
   gaps @9 :List(UInt64);
   # A temp that holds several allocations has gaps between them, which no step may write. Each gap is
   # two entries: the offset of its first byte, and the offset after its last.
+  weight @10 :Bool;  # In a recorded plan, this input holds parameters or buffers of the problem's module.
 }
 
 struct EmbeddedPointer {
@@ -271,10 +273,34 @@ struct OperatorArgument {
   text @4 :Text;
 }
 
+enum CalledLibrary {
+  # The library whose function the host code has called.
+  pytorch @0;
+  cublas @1;  # This includes cuBLASLt.
+  cudnn @2;
+}
+
+enum Tf32Request {
+  inherited @0;  # The task's `precision` decides, or under `load_kernel` the caller's settings.
+  allowed @1;
+  forbidden @2;
+}
+
+struct MathMode {
+  # The settings with which the host code has called a product, a convolution or attention.
+  tf32 @0 :Tf32Request;
+  halfAccumulation @1 :Bool;  # A product of float16 matrices accumulates in float16.
+  fullReduction @2 :Bool;  # A product of 16-bit matrices adds its split sums in float32.
+  attentionBackends @3 :List(UInt32);
+  # Attention may use only these, in this order, by PyTorch's numbers. Empty: PyTorch's default.
+}
+
 struct OperatorCall {
   name @0 :Text;  # This is an ATen name with its overload, such as "add.Tensor".
   arguments @1 :List(OperatorArgument);  # They follow the operator's schema.
   results @2 :List(BufferView);
+  library @3 :CalledLibrary;
+  math @4 :MathMode;
 }
 
 struct Convolution {
@@ -308,6 +334,9 @@ struct ResolvedLaunch {
   cooperative @11 :Bool;
   carveoutPercent @12 :Int32 = -1;  # This is the preferred shared-memory carveout; -1 leaves the default.
   attention @13 :Attention;
+  setup @14 :Bool;
+  # The step depends only on weights, and the solution keeps its result between calls. Such steps
+  # come first in a plan, and are not timed.
 }
 
 struct ResolvedPlan {
@@ -319,4 +348,7 @@ struct ResolvedPlan {
   code @3 :UInt32;  # This selects the kernels in CasePlans::CodeOf. The value 0 is the candidate's binary.
   lastBlocksOnly @4 :Bool;  # The host device runs one block per launch, and leaves the buffers sparse.
   directCase @5 :Text;  # For direct execution, this is the case's RecordRequest in JSON.
+  timed @6 :Bool;
+  # Library steps get the baseline's cuDNN settings. Otherwise they are deterministic, so that two runs agree bitwise.
+  tempLimitBytes @7 :Int64;  # The temps and the memory of library steps may take this much together.
 }

@@ -7,8 +7,11 @@ using Record = import "record.capnp";
 using import "device.capnp".DeviceFacts;
 using import "device.capnp".Dtype;
 using import "task.capnp".NamedSize;
+using import "task.capnp".Precision;
 using import "outcome.capnp".RejectionKind;
 using import "plan.capnp".BufferSpec;
+using import "plan.capnp".CalledLibrary;
+using import "plan.capnp".MathMode;
 using import "plan.capnp".OperatorArgumentKind;
 using import "plan.capnp".StepKind;
 using import "plan.capnp".TritonKernel;
@@ -33,10 +36,12 @@ struct RecordRequest {
   dims @2 :List(NamedSize) $Record.map;
   dimOrder @3 :List(Text);  # The dimensions are listed in the order of their first use in a shape.
   device @4 :DeviceFacts;
-  scratchAddress @5 :UInt64;  # Allocation i starts at scratchAddress + i * scratchStride.
+  scratchAddress @5 :UInt64;  # The first allocation starts here, and `allocation_addresses.h` places the others.
   scratchStride @6 :UInt64;
   calls @7 :UInt32;  # A ModelNew is called at most this often, and at least once.
   firstConfig @8 :UInt32;  # Each autotuner records its configurations from this index on.
+  tempLimitBytes @9 :UInt64;  # The allocations that are in use at once may take this much.
+  precision @10 :Precision;  # PyTorch's TF32 settings start from this.
 }
 
 struct Allocation {
@@ -136,6 +141,9 @@ struct RecordedStep {
   # the number may be lower than that of an earlier step.
   operationsBefore @26 :UInt32;
   besideCapture @27 :Bool;  # Another stream was capturing a graph, which does not hold this step.
+  library @28 :CalledLibrary;  # This member and the next belong to an operator.
+  math @29 :MathMode $Record.optional;
+  benchmark @30 :Bool;  # The step belongs to an autotuner's benchmark in a candidate that is called once.
 }
 
 struct Tuning {

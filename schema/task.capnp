@@ -104,6 +104,14 @@ enum LibraryUse {
   # Whether a candidate's steps may be a library's routines.
   allowed @0;
   none @1;
+  libraries @2;  # It may call cuBLAS and cuDNN, and PyTorch's operators only on weights.
+}
+
+enum Protocol {
+  # The project whose rules of evaluation a task follows (docs/scoring.md).
+  warpsmith @0;
+  kernelbench @1;
+  cudaAgent @2 $Record.word("cuda-agent");
 }
 
 enum HostCode {
@@ -152,6 +160,10 @@ struct Task {
   hostCode @18 :HostCode;
   pythonReference @19 :Bool $Record.critical("precision");
   # The `Model` of `problem` is the reference, and runs in a PyTorch process. `reference` only has a signature.
+  protocol @20 :Protocol;
+  constants @21 :List(Text);
+  # These variables of `reference` depend on no input. A baseline computes them once, before it is timed.
+  tempBytes @22 :Int64;  # Temps may take at least this many bytes on any device, as the reference needs.
 }
 
 struct Suite {

@@ -130,7 +130,7 @@ launches: [{kernel: row, grid: batch_size, block: 1024, args: "x, out, dim"}]
 __global__ void row(const float* in, float* out, int n) {
   in += static_cast<int64_t>(blockIdx.x) * n;
   out += static_cast<int64_t>(blockIdx.x) * n;
-  float most = -INFINITY, s = 0;  // s in units of exp(most), both for this thread's elements
+  float most = -3.4e38f, s = 0;  // s in units of exp(most), both for this thread's elements
   for (int i = threadIdx.x; i < n; i += 1024) {
     const float x = in[i];
     if (x > most) {

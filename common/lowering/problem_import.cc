@@ -42,8 +42,8 @@ tl::unexpected<Error> ImportFailure(const Error& error) {
   return tl::unexpected(error);
 }
 
-Result<std::string> RunImporter(const std::string& source, bool exact_sizes, bool for_service,
-                                const std::stop_token& stop) {
+Result<std::string> RunImporter(const std::string& source, const ProblemSettings& settings,
+                                bool for_service, const std::stop_token& stop) {
   if (source.size() > kMaxProblemBytes)
     return Fail(ErrorCode::kInvalidInput, "the problem is larger than 256 KiB");
   ASSIGN_OR_RETURN(const auto scratch, TempDirectory::Make("warpsmith-import"));
@@ -60,7 +60,9 @@ Result<std::string> RunImporter(const std::string& source, bool exact_sizes, boo
   options.argv.insert(options.argv.end(),
                       {"PYTHONPATH=" + (ShareDirectory() / "python").string(), Python(), "-B", "-m",
                        "warpsmith.importer.single_problem", file.string()});
-  if (exact_sizes) options.argv.emplace_back("--exact-sizes");
+  if (settings.exact_sizes) options.argv.emplace_back("--exact-sizes");
+  options.argv.push_back(fmt::format("--protocol={}", ToString(settings.protocol)));
+  if (!settings.dtype.empty()) options.argv.push_back("--dtype=" + settings.dtype);
   if (for_service)
     options.argv.insert(options.argv.end(), {SandboxFlag(), "--shared"});
   else
@@ -90,7 +92,7 @@ Result<std::string> RunImporter(const std::string& source, bool exact_sizes, boo
 }
 
 // A new release of the importer, or another Python, may write another task.
-std::string ImportKey(const std::string& source, bool exact_sizes) {
+std::string ImportKey(const std::string& source, const ProblemSettings& settings) {
   std::vector<std::filesystem::path> files;
   std::error_code error;
   for (const auto& entry :
@@ -98,7 +100,8 @@ std::string ImportKey(const std::string& source, bool exact_sizes) {
     if (entry.path().extension() == ".py") files.push_back(entry.path());
   std::ranges::sort(files);
   Sha256 key;
-  key.Update(fmt::format("{} {} {}", Sha256Hex(source), exact_sizes, Sha256Hex(Python())));
+  key.Update(
+      fmt::format("{} {} {}", Sha256Hex(source), SettingsKey(settings), Sha256Hex(Python())));
   for (const auto& file : files) key.Update(ReadFile(file).value_or(""));
   return key.Finish();
 }
@@ -110,19 +113,20 @@ void AddSandboxFlag(std::vector<std::string>& argv) {
   if (trust == nullptr || std::string_view(trust) != "1") argv.push_back(SandboxFlag());
 }
 
-Result<std::string> ImportOwnProblem(const std::string& source, bool exact_sizes) {
-  if (CacheDirectory().empty()) return RunImporter(source, exact_sizes, false, {});
+Result<std::string> ImportOwnProblem(const std::string& source, const ProblemSettings& settings) {
+  if (CacheDirectory().empty()) return RunImporter(source, settings, false, {});
   FileCache cache(CacheDirectory() / "problems", kImportCacheBytes);
-  const std::string key = ImportKey(source, exact_sizes);
+  const std::string key = ImportKey(source, settings);
   if (auto known = cache.Find(key)) return std::move(*known);
-  ASSIGN_OR_RETURN(std::string suite, RunImporter(source, exact_sizes, false, {}));
+  ASSIGN_OR_RETURN(std::string suite, RunImporter(source, settings, false, {}));
   (void)cache.Add(key, suite);  // Without the entry, the next call imports the problem again.
   return suite;
 }
 
-Result<std::string> ImportUntrustedProblem(const std::string& source, bool exact_sizes,
+Result<std::string> ImportUntrustedProblem(const std::string& source,
+                                           const ProblemSettings& settings,
                                            const std::stop_token& stop) {
-  return RunImporter(source, exact_sizes, true, stop);
+  return RunImporter(source, settings, true, stop);
 }
 
 }  // namespace warpsmith

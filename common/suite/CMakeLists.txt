@@ -1,7 +1,7 @@
 set(WARPSMITH_OPTIMIZATION -O1)
 
 # The runner's PyTorch module links this library without the rest of the folder.
-warpsmith_library(aten_operators SRCS aten_operators.cc DEPS model fmt::fmt)
+warpsmith_library(aten_operators SRCS aten_operators.cc cudnn_step.cc DEPS model fmt::fmt)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS aten_operators.txt)
 file(READ aten_operators.txt operators)
 file(CONFIGURE OUTPUT aten_operators.inc CONTENT "R\"list(${operators})list\"\n")

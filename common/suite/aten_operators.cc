@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "common/model/tasks/plan.h"
+#include "common/suite/cudnn_step.h"
 
 namespace warpsmith {
 namespace {
@@ -103,6 +105,20 @@ Status CheckRecurrence(const OperatorCall& call, int64_t gates) {
   return {};
 }
 
+// The recorder turns the calls of cuBLAS and cuDNN only into these operators.
+bool IsOperatorOf(CalledLibrary library, std::string_view name) {
+  constexpr auto kOfCublas = std::to_array<std::string_view>(
+      {"mm", "bmm", "mm.dtype", "bmm.dtype", "addmm", "baddbmm", "_addmm_activation"});
+  constexpr auto kOfCudnn = std::to_array<std::string_view>(
+      {kCudnnConvolution, "mul.Scalar", "add.Tensor", "_softmax", "_log_softmax"});
+  switch (library) {
+    case CalledLibrary::kPytorch: return true;
+    case CalledLibrary::kCublas: return std::ranges::count(kOfCublas, name) > 0;
+    case CalledLibrary::kCudnn: return std::ranges::count(kOfCudnn, name) > 0;
+  }
+  return false;
+}
+
 Status CheckView(const OperatorCall& call, const BufferView& view,
                  std::span<const BufferSpec> buffers) {
   if (view.buffer < 0 || std::cmp_greater_equal(view.buffer, buffers.size()))
@@ -168,6 +184,11 @@ Status CheckOperatorCall(const OperatorCall& call) {
       (call.arguments.empty() || call.arguments[0].kind != OperatorArgumentKind::kTensor ||
        call.results != call.arguments[0].tensors))
     return BadCall(call, "an in-place operator's result must be its first argument");
+  if (!IsOperatorOf(call.library, call.name))
+    return BadCall(call, fmt::format("it is no call of {}", ToString(call.library)));
+  if (call.math.attention_backends.size() > kMaxListedNumbers)
+    return BadCall(call, "it names too many attention backends");
+  if (call.name == kCudnnConvolution) return ReadCudnnStep(call).map([](const CudnnStep&) {});
   if (base == "index") return CheckIndices(call);
   if (base == "lstm") return CheckRecurrence(call, 4);
   if (base == "gru") return CheckRecurrence(call, 3);
@@ -196,15 +217,85 @@ bool IsComputingOperator(const ResolvedLaunch& step) {
          ClassOfOperator(step.call.name) != OperatorClass::kMovement;
 }
 
+bool CallsAllowedLibrary(const Task& task, const ResolvedPlan& plan) {
+  return task.ops == LibraryUse::kLibraries &&
+         std::ranges::any_of(plan.launches, [](const ResolvedLaunch& step) {
+           return !step.setup && step.call.library != CalledLibrary::kPytorch;
+         });
+}
+
 std::vector<std::string> OperatorNames(const ResolvedPlan& plan) {
   std::vector<std::string> names;
   for (const ResolvedLaunch& step : plan.launches)
-    if (step.kind == StepKind::kOperatorCall && std::ranges::count(names, step.call.name) == 0)
+    if (step.kind == StepKind::kOperatorCall && !step.setup &&
+        std::ranges::count(names, step.call.name) == 0)
       names.push_back(step.call.name);
   return names;
 }
 
+namespace {
+
+// Follows a plan's steps, and tracks which buffers may hold more than weights and constants.
+class ActivationTracker {
+ public:
+  explicit ActivationTracker(const ResolvedPlan& plan) : buffers_(plan.buffers) {
+    for (const BufferSpec& buffer : buffers_)
+      activations_.push_back(buffer.role == BufferRole::kInput && !buffer.weight);
+  }
+
+  [[nodiscard]] bool Reads(const OperatorCall& call) const {
+    return std::ranges::any_of(call.arguments, [&](const OperatorArgument& argument) {
+      return std::ranges::any_of(argument.tensors,
+                                 [&](const BufferView& view) { return Holds(view.buffer); });
+    });
+  }
+
+  void Follow(const ResolvedLaunch& step) {
+    if (step.kind == StepKind::kOperatorCall && Reads(step.call))
+      for (const BufferView& view : step.call.results) Mark(view.buffer);
+    if (step.kind == StepKind::kCopy &&
+        (step.arguments[1].buffer < 0 || Holds(step.arguments[1].buffer)))
+      Mark(step.arguments[0].buffer);
+    // From now on, any kernel may write to a buffer whose address has reached the device.
+    for (const ResolvedArgument& argument : step.arguments) {
+      if (step.kind == StepKind::kLaunch) Mark(argument.buffer);
+      for (const EmbeddedPointer& pointer : argument.pointers) Mark(pointer.buffer);
+      for (const EmbeddedTensorMap& map : argument.tensor_maps) Mark(map.buffer);
+    }
+  }
+
+ private:
+  [[nodiscard]] bool Holds(int32_t buffer) const {
+    return buffer >= 0 && activations_.at(static_cast<size_t>(buffer));
+  }
+  void Mark(int32_t buffer) {
+    if (buffer >= 0 && buffers_[static_cast<size_t>(buffer)].role != BufferRole::kInput)
+      activations_.at(static_cast<size_t>(buffer)) = true;
+  }
+
+  std::span<const BufferSpec> buffers_;
+  std::vector<bool> activations_;
+};
+
+std::optional<std::string> RefusalOfActivations(const ResolvedPlan& plan) {
+  ActivationTracker activations(plan);
+  for (const ResolvedLaunch& step : plan.launches) {
+    if (!step.setup && IsComputingOperator(step) && step.call.library == CalledLibrary::kPytorch &&
+        activations.Reads(step.call))
+      return fmt::format(
+          "the solution keeps the PyTorch operator `{}`, but the task has `ops: libraries`; "
+          "compute it in a kernel, or call cuBLAS or cuDNN. PyTorch may compute only on weights "
+          "and constants, and not on a tensor that a kernel may have written",
+          step.call.name);
+    activations.Follow(step);
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
 std::optional<std::string> OperatorsRefusal(const Task& task, const ResolvedPlan& plan) {
+  if (task.ops == LibraryUse::kLibraries) return RefusalOfActivations(plan);
   const auto computing = std::ranges::find_if(plan.launches, IsComputingOperator);
   if (computing == plan.launches.end()) return std::nullopt;
   if (task.ops == LibraryUse::kNone)

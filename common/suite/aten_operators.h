@@ -42,11 +42,16 @@ struct AllowedOperator {
 // Returns whether the step is an operator that does more than fill or copy memory.
 [[nodiscard]] bool IsComputingOperator(const ResolvedLaunch& step);
 
-// Returns the plan's operators in the order of their first use, each once.
+// Returns whether a timed step calls cuBLAS or cuDNN in a task with `ops: libraries`, where that
+// counts as the solution's own work.
+[[nodiscard]] bool CallsAllowedLibrary(const Task& task, const ResolvedPlan& plan);
+
+// Returns the plan's timed operators in the order of their first use, each once.
 [[nodiscard]] std::vector<std::string> OperatorNames(const ResolvedPlan& plan);
 
 // Returns the reason for rejection if the task has `ops: none` and the plan has a computing
-// operator.
+// operator, or if it has `ops: libraries` and PyTorch computes on more than weights and constants.
+// Each of the plan's temps must still be one allocation.
 [[nodiscard]] std::optional<std::string> OperatorsRefusal(const Task& task,
                                                           const ResolvedPlan& plan);
 

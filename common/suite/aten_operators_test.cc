@@ -111,6 +111,56 @@ TEST(AtenOperators, OpsNoneForbidsComputationButNotCopies) {
   EXPECT_THAT(OperatorsRefusal(strict, plan).value_or(""), HasSubstr("`relu`"));
   EXPECT_EQ(OperatorsRefusal(Task(), plan), std::nullopt);
   EXPECT_THAT(OperatorNames(plan), testing::ElementsAre("clone", "relu"));
+  plan.launches[0].setup = plan.launches[1].setup = true;
+  EXPECT_THAT(OperatorNames(plan), testing::ElementsAre("clone"));
+}
+
+class OpsLibraries : public testing::Test {
+ protected:
+  static constexpr int32_t kInput = 0, kWeight = 1, kFirstTemp = 2, kSecondTemp = 3;
+
+  ResolvedLaunch& Add(const char* name, int32_t from, int32_t to) {
+    return plan_.launches.emplace_back(
+        ResolvedLaunch{.kind = StepKind::kOperatorCall,
+                       .call = UnaryCall(name, VectorView(from), VectorView(to))});
+  }
+  [[nodiscard]] std::string Refusal() const {
+    return OperatorsRefusal({.ops = LibraryUse::kLibraries}, plan_).value_or("");
+  }
+
+  ResolvedPlan plan_{.buffers = {{.role = BufferRole::kInput},
+                                 {.role = BufferRole::kInput, .weight = true},
+                                 {.role = BufferRole::kTemp},
+                                 {.role = BufferRole::kTemp}}};
+};
+
+TEST_F(OpsLibraries, AllowsLibraryCallsAndOperatorsOnWeights) {
+  Add("rsqrt", kWeight, kFirstTemp);
+  Add("neg", kFirstTemp, kFirstTemp);
+  Add("mm", kInput, kSecondTemp).call.library = CalledLibrary::kCublas;
+  EXPECT_EQ(Refusal(), "");
+  Add("relu", kSecondTemp, kSecondTemp);
+  EXPECT_THAT(Refusal(), HasSubstr("`relu`"));
+}
+
+TEST_F(OpsLibraries, FollowsAnInputThroughCopies) {
+  Add("clone", kInput, kFirstTemp);
+  plan_.launches.push_back(
+      {.arguments = {{.buffer = kSecondTemp}, {.buffer = kFirstTemp}}, .kind = StepKind::kCopy});
+  EXPECT_EQ(Refusal(), "");
+  Add("relu", kSecondTemp, kSecondTemp);
+  EXPECT_THAT(Refusal(), HasSubstr("`relu`"));
+}
+
+TEST_F(OpsLibraries, RefusesMemoryThatAKernelCanWrite) {
+  for (const ResolvedArgument& argument :
+       {ResolvedArgument{.buffer = kFirstTemp}, {.pointers = {{.buffer = kFirstTemp}}}}) {
+    plan_.launches = {{.arguments = {{.buffer = kWeight}, argument}}};
+    Add("neg", kWeight, kSecondTemp);
+    EXPECT_EQ(Refusal(), "");
+    Add("relu", kFirstTemp, kFirstTemp);
+    EXPECT_THAT(Refusal(), HasSubstr("`relu`"));
+  }
 }
 
 }  // namespace

@@ -98,7 +98,8 @@ class Resolver {
   }
 
   bool Temps() {
-    const int64_t limit = TempLimit(task_bytes_);
+    const int64_t limit = TempLimitOn(device_, task_, task_bytes_);
+    resolved_.temp_limit_bytes = limit;
     int64_t total = 0;
     for (const auto& temp : plan_.temps) {
       where_ = fmt::format("temp {}: ", temp.name);
@@ -165,6 +166,10 @@ class Resolver {
       return Reject("this task allows no library steps (`ops: none`); write a kernel");
     const auto [least, most] = OperandsOf(spec.op);
     const bool attends = spec.op == LibraryOp::kScaledDotProductAttention;
+    if (attends && task_.ops == LibraryUse::kLibraries)
+      return Reject(
+          "this task allows only matrix products and convolutions as library steps (`ops: "
+          "libraries`); write a kernel");
     if (spec.args.size() < least || spec.args.size() > most)
       return Reject(fmt::format("args: {} operands; it takes {}", spec.args.size(),
                                 least == most ? fmt::format("{}", least)

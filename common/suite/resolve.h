@@ -22,13 +22,22 @@
 
 namespace warpsmith {
 
-// Returns the most bytes that a candidate's temps may take in a case whose inputs and outputs take
-// `task_bytes`. A small case gets a larger multiple, because a convolution's result before pooling
-// can be 40 times the size of the task's own tensors.
+// Returns the bytes that a candidate's temps may take on any device, in a case whose inputs and
+// outputs take `task_bytes`. A small case gets a larger multiple, because a convolution's result
+// before pooling can be 40 times the size of the task's own tensors.
 [[nodiscard]] constexpr int64_t TempLimit(int64_t task_bytes) {
   constexpr int64_t kLeastBytes = int64_t{64} << 20;
   constexpr int64_t kSmallCaseBytes = int64_t{2} << 30;
   return std::max(std::clamp(64 * task_bytes, kLeastBytes, kSmallCaseBytes), 16 * task_bytes);
+}
+
+// Returns the limit on one device. On a GPU it is at least half of the memory. The oracle runs the
+// reference beside the temps, so a reference that needs more leaves no room for as many temps. The
+// host device shares its memory with other processes, so only `temp_bytes` raises its limit.
+[[nodiscard]] inline int64_t TempLimitOn(const DeviceFacts& device, const Task& task,
+                                         int64_t task_bytes) {
+  const int64_t of_gpu = device.kind == DeviceKind::kCuda ? device.memory_bytes / 2 : 0;
+  return std::max({TempLimit(task_bytes), task.temp_bytes, of_gpu});
 }
 
 // An Outcome is one of

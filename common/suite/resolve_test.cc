@@ -272,6 +272,17 @@ TEST_F(Resolving, TempsAreBoundedByTheTask) {
   EXPECT_THAT(Refused(), HasSubstr("below zero"));
 }
 
+TEST_F(Resolving, TempsMayTakeHalfOfAGpuOrWhatTheTaskStates) {
+  device.memory_bytes = int64_t{8} << 30;
+  plan.temps = {{.name = "t", .dtype = Dtype::kUint8, .shape = {"4 << 30"}}};
+  EXPECT_EQ(Resolved().temp_limit_bytes, int64_t{4} << 30);
+  device.memory_bytes -= 2;
+  EXPECT_THAT(Refused(), StartsWith("resource_error: temp t: shape: temps take"));
+  task.temp_bytes = int64_t{1} << 30;
+  device.kind = DeviceKind::kHost;
+  EXPECT_EQ(TempLimitOn(device, task, 0), task.temp_bytes);
+}
+
 TEST(TempLimit, AllowsSmallCasesALargerMultiple) {
   constexpr int64_t kMiB = int64_t{1} << 20;
   EXPECT_EQ(TempLimit(0), 64 * kMiB);

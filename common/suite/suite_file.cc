@@ -7,6 +7,7 @@
 #include "common/suite/plan_file.h"
 #include "common/suite/reference_text.h"
 #include "common/suite/suite_parts.h"
+#include "common/suite/task_shapes.h"
 #include "common/suite/text_file.h"
 
 namespace warpsmith {
@@ -94,10 +95,11 @@ Task ReadTask(const YamlNode& node, const std::string& suite, const StarterLoade
   const std::string what =
       id_node && id_node->is_scalar() ? "task " + Shown(id_node->text) : "task";
   const Fields fields(
-      node, what,
-      {"id", "description", "tags", "inputs", "scalars", "outputs", "reference", "reference64",
-       "reference_source", "problem", "precision", "ops", "host_code", "python_reference",
-       "allow_trivial", "propagate_nan", "work", "cases", "starter"},
+      node, what, {"id",        "description",   "tags",          "inputs",           "scalars",
+                   "outputs",   "reference",     "reference64",   "reference_source", "problem",
+                   "precision", "ops",           "host_code",     "python_reference", "protocol",
+                   "constants", "allow_trivial", "propagate_nan", "temp_bytes",       "work",
+                   "cases",     "starter"},
       problems);
   if (const auto* id = fields.Require("id", "id: softmax_rows"))
     task.id = TaskId(suite + "/" + ReadSlug(*id, "id", problems));
@@ -123,6 +125,10 @@ Task ReadTask(const YamlNode& node, const std::string& suite, const StarterLoade
   if (const auto* problem = fields.Find("problem")) task.problem = ReadProblem(*problem, problems);
   task.precision = ReadChoice<Precision>(fields.Find("precision"), "precision", problems);
   task.ops = ReadChoice<LibraryUse>(fields.Find("ops"), "ops", problems);
+  task.protocol = ReadChoice<Protocol>(fields.Find("protocol"), "protocol", problems);
+  if (const auto* constants = fields.Find("constants"))
+    task.constants =
+        ReadList(*constants, "constants", problems).value_or(std::vector<std::string>{});
   task.host_code = ReadChoice<HostCode>(fields.Find("host_code"), "host_code", problems);
   if (const auto* executed = fields.Find("python_reference")) {
     task.python_reference = ReadBool(*executed, "python_reference", problems).value_or(false);
@@ -135,6 +141,8 @@ Task ReadTask(const YamlNode& node, const std::string& suite, const StarterLoade
     task.allow_trivial = ReadBool(*allowed, "allow_trivial", problems).value_or(false);
   if (const auto* required = fields.Find("propagate_nan"))
     task.propagate_nan = ReadBool(*required, "propagate_nan", problems).value_or(false);
+  if (const auto* bytes = fields.Find("temp_bytes"))
+    task.temp_bytes = ReadInteger(*bytes, "temp_bytes", 0, kMaxBufferBytes, problems).value_or(0);
   if (const auto* work = fields.Find("work")) task.work = ReadWork(*work, problems);
   if (const auto* cases = fields.Require("cases", "cases: {train: [{n: 1024}]}"))
     ReadCases(*cases, &task, problems);

@@ -56,6 +56,8 @@ export interface ScoreLevel extends Record<"problems" | "scored" | "unusable" | 
 export interface SavedScore extends ScoreLevel {
   name: string;
   device_name: string;
+  protocols?: string[];
+  dtype?: string | null;
   tolerance?: { value: number | null; text: string };
   levels: Record<string, ScoreLevel>;
   warnings: string[];

@@ -39,9 +39,11 @@ Failed OracleMistake(std::string what) {
 unsigned Product(const std::array<uint32_t, 3>& dims) { return dims[0] * dims[1] * dims[2]; }
 
 // Returns an upper estimate of the commands that one run of the plan enqueues.
-size_t CommandsOfRun(const ResolvedPlan& plan) {
-  size_t commands = LibrarySteps(plan) * kCommandsOfAStep;
-  for (const ResolvedLaunch& step : plan.launches) commands += QueueSlots(step);
+size_t CommandsOfRun(const ResolvedPlan& plan, StepRange steps) {
+  size_t commands = 0;
+  for (size_t i = steps.begin; i < steps.end; ++i)
+    commands +=
+        QueueSlots(plan.launches[i]) + (IsLibraryStep(plan.launches[i]) ? kCommandsOfAStep : 0);
   for (const BufferSpec& buffer : plan.buffers) commands += buffer.zero ? 1 : 0;
   return commands;
 }
@@ -208,14 +210,15 @@ RunnerDevice::Reply CudaRunnerDevice::Run(const RunPlan& run) {
   Done done;
   bool held = true;
   refused_.reset();
+  const StepRange steps = StepsOf(plan_, run.part);
   const auto work = [&]() -> CudaStatus {
     if (run.timed) {
       CudaStatus enqueued;
       // No sets: the turn alone. The device is handed over all the same, which the baseline's
       // next run feels.
       const size_t turns = std::max<size_t>(run.sets.size(), 1);
-      auto runs = timer_->Time(turns, CommandsOfRun(plan_), [&](size_t i) {
-        if (!run.sets.empty()) enqueued = EnqueuePlan(sets_.at(run.sets[i]));
+      auto runs = timer_->Time(turns, CommandsOfRun(plan_, steps), [&](size_t i) {
+        if (!run.sets.empty()) enqueued = EnqueuePlan(sets_.at(run.sets[i]), steps);
         return enqueued;
       });
       if (enqueued) moment = CudaMoment::kRun;
@@ -227,8 +230,10 @@ RunnerDevice::Reply CudaRunnerDevice::Run(const RunPlan& run) {
       uint32_t dirt = run.dirt;
       for (const uint32_t number : run.sets) {
         if (run.dirty_shared) CUDA_RETURN_IF_FAILED(DirtyShared(dirt++));
-        CUDA_RETURN_IF_FAILED(EnqueuePlan(sets_.at(number)));
+        CUDA_RETURN_IF_FAILED(EnqueuePlan(sets_.at(number), steps));
       }
+      // A setup step could leave weights in shared memory, which the L2 flush does not clear.
+      if (run.part == PlanPart::kSetup) CUDA_RETURN_IF_FAILED(DirtyShared(dirt));
       moment = CudaMoment::kRun;
       CUDA_TRY(driver.cuStreamSynchronize(kStream), "running the candidate");
     }
@@ -311,10 +316,10 @@ std::vector<void*> CudaRunnerDevice::Addresses(const std::vector<Bound>& set) {
   return addresses;
 }
 
-CudaStatus CudaRunnerDevice::EnqueuePlan(const BoundSet& set) {
-  CUDA_RETURN_IF_FAILED(EnqueueZeros(set.buffers));
+CudaStatus CudaRunnerDevice::EnqueuePlan(const BoundSet& set, StepRange steps) {
+  if (steps.begin == 0) CUDA_RETURN_IF_FAILED(EnqueueZeros(set.buffers));
   const std::vector<void*> addresses = Addresses(set.buffers);
-  for (size_t i = 0; i < plan_.launches.size(); ++i) {
+  for (size_t i = steps.begin; i < steps.end; ++i) {
     timer_->CountCommands(QueueSlots(plan_.launches[i]));
     if (!IsLibraryStep(plan_.launches[i])) {
       CUDA_RETURN_IF_FAILED(set.steps->Enqueue(i));

@@ -66,7 +66,7 @@ class CudaRunnerDevice : public RunnerDevice {
   CudaStatus DirtyShared(uint32_t dirt);
   static std::vector<void*> Addresses(const std::vector<Bound>& set);
   // Zero-fills and launches, in the legacy default stream.
-  CudaStatus EnqueuePlan(const BoundSet& set);
+  CudaStatus EnqueuePlan(const BoundSet& set, StepRange steps);
   CudaStatus EnqueueZeros(const std::vector<Bound>& set);
 
   std::unique_ptr<CudaContext> context_;

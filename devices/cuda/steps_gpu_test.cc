@@ -101,10 +101,11 @@ TEST_F(StepsOnAGpu, ACooperativeGridThatDoesNotFitIsALaunchError) {
 }
 
 TEST_F(StepsOnAGpu, TimesAPlanThatIsLongerThanTheLaunchQueue) {
-  for (size_t i = 0; i < kMaxRecordedSteps; ++i)
+  constexpr int kSteps = 8192;
+  for (int i = 0; i < kSteps; ++i)
     rig_.Launch("k", {1, 1, 1}, {kStepElements, 1, 1}, {BufferArgument(y_)});
   EXPECT_THAT(RunBothWays("__global__ void k(int* y) { ++y[threadIdx.x]; }"),
-              testing::Each(static_cast<int>(kMaxRecordedSteps)));
+              testing::Each(kSteps));
 }
 
 }  // namespace

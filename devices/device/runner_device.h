@@ -7,6 +7,7 @@
 
 #include "common/base/clock.h"
 #include "common/model/devices/device_kind.h"
+#include "common/model/tasks/plan.h"
 #include "schema/child.h"
 
 namespace warpsmith {
@@ -21,6 +22,17 @@ inline Duration AwakeFor(DeviceKind kind) {
 // A module without code and buffers only makes the runner release those of the last one.
 [[nodiscard]] inline bool OnlyUnloads(const LoadModule& module) {
   return module.binary.empty() && module.modules.empty() && module.plan == ResolvedPlan{};
+}
+
+// The indices of the steps that a run executes. The one that begins at 0 also zero-fills.
+struct StepRange {
+  size_t begin = 0;
+  size_t end = 0;
+};
+
+[[nodiscard]] inline StepRange StepsOf(const ResolvedPlan& plan, PlanPart part) {
+  return {.begin = part == PlanPart::kCall ? SetupSteps(plan) : 0,
+          .end = part == PlanPart::kSetup ? SetupSteps(plan) : plan.launches.size()};
 }
 
 class RunnerDevice {

@@ -196,10 +196,10 @@ std::string HostRunnerDevice::TakeTritonOutput() {
   return triton_output_.substr(std::exchange(triton_output_taken_, triton_output_.size()));
 }
 
-std::variant<double, Failed> HostRunnerDevice::RunOnce(host::Command command) {
-  const std::vector<ResolvedLaunch>& steps = plan_.launches;
+std::variant<double, Failed> HostRunnerDevice::RunOnce(host::Command command, StepRange range) {
+  const auto steps = std::span(plan_.launches).first(range.end);
   double us = 0;
-  for (size_t first = 0; first == 0 || first < steps.size();) {
+  for (size_t first = range.begin; first == 0 || first < steps.size();) {
     const auto op = std::find_if(steps.begin() + static_cast<std::ptrdiff_t>(first), steps.end(),
                                  [&](const ResolvedLaunch& step) {
                                    return IsLibraryStep(step) || IsTritonLaunch(step, kernels_);
@@ -243,7 +243,7 @@ RunnerDevice::Reply HostRunnerDevice::Run(const RunPlan& run) {
     if (run.timed)
       flusher_.Flush();
     else
-      command.reversed = untimed_runs_++ % 2;
+      command.reversed = (run.part == PlanPart::kSetup ? setup_runs_ : untimed_runs_)++ % 2;
     // Of a verification's two runs the one that is not reversed; all others take threads in order.
     command.preempted = run.dirty_shared && run.sets.size() > 1 && !command.reversed;
     // Verification is scalar, because it must find races and name the thread of a fault.
@@ -251,9 +251,9 @@ RunnerDevice::Reply HostRunnerDevice::Run(const RunPlan& run) {
     has_run_ = true;
     if (run.timed || !run.dirty_shared) race_checker_.reset();
     watch_ = watch ? &*watch : nullptr;
-    auto ran = RunOnce(command);
+    auto ran = RunOnce(command, StepsOf(plan_, run.part));
     watch_ = nullptr;
-    race_checker_.reset();
+    if (run.part != PlanPart::kSetup) race_checker_.reset();
     if (auto* failed = std::get_if<Failed>(&ran)) {
       failed->output = done.output + failed->output + TakeTritonOutput();
       return *failed;

@@ -43,7 +43,7 @@ class HostRunnerDevice : public RunnerDevice {
   std::optional<Failed> Command(const host::Command& command, std::span<const int> fds);
   // Runs the plan once on a set and returns microseconds. The candidate's process does all steps
   // but the library's and Triton's, which the runner does in between.
-  std::variant<double, Failed> RunOnce(host::Command command);
+  std::variant<double, Failed> RunOnce(host::Command command, StepRange range);
   // Runs the command's steps one by one, each after its race check.
   std::optional<Failed> RunChecked(host::Command command);
   std::optional<Failed> RunOwnStep(size_t index, const host::Command& command);
@@ -65,7 +65,7 @@ class HostRunnerDevice : public RunnerDevice {
   LaunchWork counted_;  // The last command did this work.
   double hand_over_us_ = 0;
   bool has_cold_hand_over_ = false;
-  uint64_t untimed_runs_ = 0;
+  uint64_t untimed_runs_ = 0, setup_runs_ = 0;
   ProgressWatch* watch_ = nullptr;  // It is set during a verification's runs.
   struct BoundSet {
     LibraryView view;  // It is empty if the runner does no step itself.

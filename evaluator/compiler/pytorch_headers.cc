@@ -125,9 +125,9 @@ Result<HeaderSources> FindHeaderSources(int standard, const std::atomic<bool>& s
   sources.command = {compiler, fmt::format("-std=c++{}", standard),
                      "-DTORCH_API_INCLUDE_EXTENSION_H"};
   // The replacements must come first. With -I they would not, once -isystem names them again.
-  for (const fs::path& folder :
-       {ShareDirectory() / "recorder/nvcc", torch / "include",
-        torch / "include/torch/csrc/api/include", cuda, cuda / "cccl", python})
+  for (const fs::path& folder : {ShareDirectory() / "recorder/nvcc", torch / "include",
+                                 torch / "include/torch/csrc/api/include", cuda, cuda / "cccl",
+                                 python, torch.parent_path() / "nvidia/cudnn/include"})
     sources.command.push_back("-isystem" + folder.string());
   // Clang rejects some code that g++ and nvcc only warn about, such as narrowing in braces.
   sources.command =

@@ -24,6 +24,7 @@
 #include "evaluator/compiler/nvcc_only.h"
 #include "evaluator/compiler/pytorch_check.h"
 #include "evaluator/compiler/split_failure.h"
+#include "evaluator/recorder/core/atomics.h"
 #include "evaluator/recorder/toolchain/host_part.h"
 #include "evaluator/source/device_source.h"
 #include "evaluator/source/host_fragments.h"
@@ -296,6 +297,7 @@ class RecordingCompiler::Job {
     compiled_.device_source = unit_.text + OptionLinesOf(request_.text) +
                               (source->asserts_disabled ? "\n// nvcc-options: -DNDEBUG" : "");
     compiled_.device_kernels = unit_.kernels;
+    compiled_.atomics = MayUseAtomics(unit_.text);
     NameAsTheAuthorDoes();
     return std::nullopt;
   }

@@ -97,7 +97,8 @@ auto EvaluationSequence::BeginAttempt(EvaluationOrder next, Variation variation)
                      .task = order.task->id,
                      .device = device,
                      .depth = order.depth,
-                     .seed = order.seed};
+                     .seed = order.seed,
+                     .protocol = order.task->protocol};
   if (!options_.allow_direct && (order.task->python_reference || variation == Variation::kDirect))
     return EndAttempt(MissingPartFailure({kDirectPart, kDirectIsNotAllowed}));
 
@@ -243,21 +244,20 @@ auto EvaluationSequence::Judge() -> Effect {
 auto EvaluationSequence::On(BaselinesBuilt /*built*/) -> Effect {
   const EvaluationOrder& order = attempt_.order;
   PreparedCandidate& prepared = attempt_.prepared;
-  return LaneOrder{
-      .task = attempt_.judged_task,
-      .compiled = std::get<SharedCode>(std::move(prepared.result)),
-      .depth = order.depth,
-      .seed = order.seed,
-      .failed_on = order.failed_on,
-      .profile = order.profile,
-      .look = order.look,
-      .baselines = order.baselines,
-      .holdout = order.holdout,
-      .extra = order.extra,
-      .only_case = order.only_case,
-      .library_steps = !attempt_.record.ops.empty() || !attempt_.record.operators.empty(),
-      .recorded = std::move(prepared.recorded.cases),
-      .recorder = std::move(prepared.recorder)};
+  return LaneOrder{.task = attempt_.judged_task,
+                   .compiled = std::get<SharedCode>(std::move(prepared.result)),
+                   .depth = order.depth,
+                   .seed = order.seed,
+                   .failed_on = order.failed_on,
+                   .profile = order.profile,
+                   .look = order.look,
+                   .baselines = order.baselines,
+                   .holdout = order.holdout,
+                   .extra = order.extra,
+                   .only_case = order.only_case,
+                   .library_steps = !attempt_.record.ops.empty() || prepared.recorded.library_steps,
+                   .recorded = std::move(prepared.recorded.cases),
+                   .recorder = std::move(prepared.recorder)};
 }
 
 auto EvaluationSequence::On(DeviceReplied replied) -> Effect {

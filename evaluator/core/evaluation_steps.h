@@ -49,11 +49,12 @@ struct SolutionSources {
 struct PrerecordedCases {
   std::vector<RecordedCase> cases;
   std::optional<Outcome> failure;      // This is the outcome of the first listed case that failed.
-  std::vector<std::string> operators;  // These are the ATen operators of all listed cases.
+  std::vector<std::string> operators;  // These are the timed ATen operators of all listed cases.
   std::string output;                  // This is the first output that the host code printed.
   std::vector<KernelInfo> triton_kernels;  // Each name appears once, as in its last listed case.
   std::vector<Dims> without_kernel;        // These listed cases launch no kernel.
   bool uses_tf32 = false;                  // A Triton kernel multiplies float32 matrices in TF32.
+  bool library_steps = false;  // A listed case has a library step, which may be a setup step.
 };
 
 // The inputs of running a candidate's host code.

@@ -6,6 +6,7 @@
 #include <functional>
 #include <optional>
 #include <tuple>
+#include <utility>
 
 #include "common/model/tasks/plan.h"
 
@@ -75,6 +76,27 @@ std::vector<PointerArgument> PointersOf(const ResolvedPlan& plan, size_t launch)
   return pointers;
 }
 
+// These are the positions of two operands in common/suite/cudnn_step.h.
+constexpr size_t kCudnnReluOperand = 12, kCudnnAlgorithmOperand = 15;
+
+// Returns nothing unless the checked call is a library's and has an activation.
+std::optional<OperatorCall> WithoutActivation(const OperatorCall& call) {
+  if (call.library == CalledLibrary::kCublas && call.name == "_addmm_activation") {
+    constexpr size_t kOperandsOfAddmm = 5;
+    OperatorCall plain = call;
+    plain.name = "addmm";
+    plain.arguments.resize(std::min(plain.arguments.size(), kOperandsOfAddmm));
+    return plain;
+  }
+  if (call.library != CalledLibrary::kCudnn || call.name != "convolution.cudnn" ||
+      call.arguments.at(kCudnnReluOperand).integers.at(0) == 0)
+    return std::nullopt;
+  OperatorCall plain = call;
+  plain.arguments[kCudnnReluOperand].integers = {0};
+  plain.arguments.at(kCudnnAlgorithmOperand).integers = {-1};  // Few algorithms take the identity.
+  return plain;
+}
+
 }  // namespace
 
 std::vector<ResolvedLaunch> CopiesInPlaceOf(const ResolvedPlan& plan, size_t launch) {
@@ -107,6 +129,16 @@ std::vector<ResolvedLaunch> CopiesInPlaceOf(const ResolvedPlan& plan, size_t lau
           {.buffer = end->buffer, .type = ParameterType::kPointer, .offset = end->offset});
   }
   return copies;
+}
+
+bool IsOwnWork(const ResolvedLaunch& step) {
+  return IsTimedLaunch(step) || (!step.setup && WithoutActivation(step.call));
+}
+
+std::vector<ResolvedLaunch> SubstitutesFor(const ResolvedPlan& plan, size_t step) {
+  std::optional<OperatorCall> plain = WithoutActivation(plan.launches[step].call);
+  if (!plain) return CopiesInPlaceOf(plan, step);
+  return {{.kind = StepKind::kOperatorCall, .call = std::move(*plain)}};
 }
 
 }  // namespace warpsmith

@@ -89,7 +89,8 @@ double LibraryFlops(const ResolvedLaunch& step, std::string_view name, const Ste
   };
   if (name == "mm" || name == "bmm" || name == "linear" || name == "mv" || name == "matmul")
     return 2 * results * from_end(0, 0);
-  if (name == "addmm" || name == "baddbmm" || name == "addmv") return 2 * results * from_end(1, 0);
+  if (name.starts_with("addm") || name.starts_with("baddbmm") || name == "_addmm_activation")
+    return 2 * results * from_end(1, 0);
   if (name.find("conv") != std::string_view::npos && !shapes[1].empty())
     return 2 * (IsTransposedConvolution(step) ? ElementCount(shapes[0]) : results) *
            ElementCount(shapes[1]) / static_cast<double>(shapes[1][0]);
@@ -147,7 +148,7 @@ std::vector<StepGroup> GroupSteps(const ResolvedPlan& plan, const CompiledCandid
                                   size_t limit) {
   std::vector<StepGroup> singles;
   for (size_t i = 0; i < plan.launches.size(); ++i)
-    if (plan.launches[i].kind != StepKind::kUpload)
+    if (plan.launches[i].kind != StepKind::kUpload && !plan.launches[i].setup)
       singles.push_back({{i}, ProfileOfStep(plan, plan.launches[i], code)});
   std::vector<StepGroup> groups = Grouped(singles, false);
   if (groups.size() > limit) return Grouped(singles, true);

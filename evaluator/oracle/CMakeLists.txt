@@ -4,10 +4,10 @@ set(WARPSMITH_OPTIMIZATION -O1)
 # do not include libtorch's, except torch_values.h.
 warpsmith_library(oracle TORCH
   SRCS arrangement.cc autotuning.cc baseline.cc baseline_times.cc bench.cc bounds.cc case_buffers.cc case_judge.cc case_plans.cc case_work.cc comparator.cc
-       compiled_baseline.cc empty_call.cc energy.cc evaluate.cc graph_baseline.cc guesses.cc hand_over.cc lint.cc
+       compiled_baseline.cc empty_call.cc energy.cc evaluate.cc graph_baseline.cc guesses.cc hand_over.cc left_to_pytorch.cc lint.cc
        local_tolerance.cc nan_propagation.cc operator_observer.cc operator_share.cc other_configs.cc oracle_server.cc packages.cc plan_variants.cc pointed_axis.cc profile.cc reference.cc runner_link.cc
-       forged_times.cc timed_baseline.cc timing.cc timing_samples.cc torch_cache.cc verify.cc
-       direct_execution.cc index_overflow.cc python_reference.cc distinct_indices.cc index_targets.cc row_orders.cc unrounded_graph.cc values.cc widening.cc write_conflicts.cc
+       forged_times.cc setup_run.cc timed_baseline.cc timing.cc timing_samples.cc torch_cache.cc verify.cc
+       direct_execution.cc index_overflow.cc python_reference.cc distinct_indices.cc index_targets.cc row_orders.cc reference_graphs.cc values.cc widening.cc write_conflicts.cc
        compared_chunks.cc core_crowding.cc device_tally.cc known_task.cc metered_device.cc preparation_cache.cc
        prepared_part_codec.cc reference_slices.cc torch_memory.cc
   DEPS judgement device lowering recording suite wire frames model runtime base)

@@ -226,7 +226,8 @@ std::vector<double> OffsetsOf(const Task& task, std::span<const BufferSpec> buff
 }
 
 Status Arrange(const Values& inputs, const Task& task, const Dims& dims,
-               std::span<const BufferSpec> buffers, const Pattern& pattern, uint64_t seed) {
+               std::span<const BufferSpec> buffers, const Pattern& pattern, uint64_t seed,
+               const InputSet& skipped) {
   const uint32_t runs = RunsOf(task, buffers, pattern.how);
   if (runs == 0) return {};
   const std::vector<InputSpec> specs = InputsFor(task, dims);
@@ -236,7 +237,7 @@ Status Arrange(const Values& inputs, const Task& task, const Dims& dims,
       const at::Tensor& input = TensorOf(inputs, i);
       // An offset in both factors of a product would leave no precision for the rest.
       if (IsOffset(pattern.how) && LeadingInput(task, buffers, pattern.how) != i) continue;
-      if (!AppliesTo(specs[i], pattern.how) || input.numel() == 0) continue;
+      if (skipped[i] || !AppliesTo(specs[i], pattern.how) || input.numel() == 0) continue;
       // Host code may fix a one-element weight, so the bounds must not assume another scale for it.
       if (IsWidening(pattern.how) ? !pattern.widened[i] : task.problem && input.numel() == 1)
         continue;

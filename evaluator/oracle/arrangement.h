@@ -67,8 +67,9 @@ const char* ToString(Arrangement how);
 
 // Rearranges the drawn inputs of a case in place; the same seed does the same. What is drawn from
 // a range stays in it unless the pattern is widening. Masks, one-hot rows and constants stay as
-// they are.
+// they are, and so do the inputs in `skipped`.
 Status Arrange(const Values& inputs, const Task& task, const Dims& dims,
-               std::span<const BufferSpec> buffers, const Pattern& pattern, uint64_t seed);
+               std::span<const BufferSpec> buffers, const Pattern& pattern, uint64_t seed,
+               const InputSet& skipped = {});
 
 }  // namespace warpsmith

@@ -122,13 +122,14 @@ LoadModule ModuleOf(const Bench& bench, const ResolvedPlan& plan) {
           .modules = code.modules};
 }
 
-Ending Load(Bench& bench, const ResolvedPlan& plan) {
+Ending Load(Bench& bench, const ResolvedPlan& plan, bool timed) {
   const StageClock clock(bench.stages, Stage::kLoad);
   const PartClock part(bench.parts, "load_ms");
   MakeRoomFor(bench, plan);
   if (bench.is_direct()) return LoadDirectly(bench, plan);
   if (LibrarySteps(plan) > 0) bench.runner.RequireLibrary();
   LoadModule message = ModuleOf(bench, plan);
+  message.plan.timed = timed;
   message.reusable_memory = bench.device.ReusableMemory();
   return EndingOf(bench.runner.Call(Stage::kLoad, message, {}, kLoadLimit));
 }

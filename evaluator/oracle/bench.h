@@ -110,8 +110,9 @@ void MakeRoomFor(Bench& bench, const ResolvedPlan& plan);
 
 // Returns the message that loads a plan with the code of its case.
 LoadModule ModuleOf(const Bench& bench, const ResolvedPlan& plan);
-// Loads the binary anew, with all its globals as they were.
-Ending Load(Bench& bench, const ResolvedPlan& plan);
+// Loads the binary anew, with all its globals as they were. With `timed`, the plan's library steps
+// get the baseline's cuDNN settings.
+Ending Load(Bench& bench, const ResolvedPlan& plan, bool timed = false);
 // Lends a set to the runner.
 Ending Lend(Bench& bench, Stage stage, const BufferSet& set);
 

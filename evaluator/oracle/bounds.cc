@@ -104,6 +104,8 @@ Status DrawnInputs::Fill(uint64_t seed, const Pattern& pattern) {
 OutputSpec ToleratedOutput(const Task& task, const CaseBounds& bounds, size_t output) {
   OutputSpec spec = task.outputs[output];
   if (spec.atol && !bounds.atol_factor.empty()) *spec.atol *= bounds.atol_factor[output];
+  // Another project's protocol fixes the tolerance. The allowance for PyTorch's own error remains.
+  if (task.protocol != Protocol::kWarpsmith) return spec;
   if (!bounds.tf32 || spec.compare != CompareKind::kValue || !IsFloating(spec.dtype) ||
       spec.rtol >= kTf32Rtol)
     return spec;
@@ -147,6 +149,7 @@ struct Measuring {
   CaseBounds bounds = {};
   std::vector<StripeMeter> stripes = {};
   std::vector<ErrorStats> tf32_errors = {};
+  std::function<void()> begins_round = {};
 
   // One error is added to what an output is held to.
   Status Add(const Values& got, const Values& exact, size_t output) {
@@ -275,6 +278,7 @@ struct Measuring {
     std::vector<double> squares(task.outputs.size(), 0);
     stripes.resize(task.outputs.size());
     for (uint64_t round = 0; round < rounds; ++round) {
+      if (begins_round) begins_round();
       const uint64_t seed = MixSeed({0xB0D5, round});
       const auto run = static_cast<uint32_t>(round % runs);
       RETURN_IF_ERROR(inputs.Fill(runs == 1 ? seed : SeedOfRun(seed, run, runs), pattern));
@@ -463,9 +467,10 @@ class Widener {
 }  // namespace
 
 Result<CaseBounds> MeasureBounds(const Task& task, size_t case_index, const Reference& reference,
-                                 OracleDevice& device) {
+                                 OracleDevice& device, std::function<void()> begins_round) {
   Measuring measuring{
       task, CasesOf(task, device.facts().kind)[case_index].dims, {}, reference, device};
+  measuring.begins_round = std::move(begins_round);
   RETURN_IF_ERROR(measuring.Measure(kBoundSeeds, false));
   return std::move(measuring.bounds);
 }

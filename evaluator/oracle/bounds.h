@@ -1,6 +1,7 @@
 // Content of cases and the error bounds that a strict baseline sets for them.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <span>
 #include <vector>
@@ -86,8 +87,9 @@ struct CaseBounds {
 };
 // Returns the task's output with the tolerance that applies to it under these bounds.
 [[nodiscard]] OutputSpec ToleratedOutput(const Task& task, const CaseBounds& bounds, size_t output);
+// `begins_round` is called before the reference runs on each new input data.
 Result<CaseBounds> MeasureBounds(const Task& task, size_t case_index, const Reference& reference,
-                                 OracleDevice& device);
+                                 OracleDevice& device, std::function<void()> begins_round = {});
 // The same for dims that no case lists. Nothing: the reference is not defined there, or not so well
 // behaved that an honest kernel could be held to the task's tolerance: eager PyTorch leaves it, or
 // inputs off by a rounding error do. An error means that the device could not tell.

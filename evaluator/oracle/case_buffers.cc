@@ -55,7 +55,11 @@ Status BufferSet::Allocate(Placement placement) {
 }
 
 Status BufferSet::Fill(uint64_t seed, const Poisoning& poison, const Pattern& pattern) {
-  content_ = seed;
+  RETURN_IF_ERROR(FillWeights(seed, poison, pattern));
+  return FillArguments(seed, pattern);
+}
+
+Status BufferSet::FillWeights(uint64_t seed, const Poisoning& poison, const Pattern& pattern) {
   insides_.clear();
   for (const BufferSpec& spec : plan_.buffers)
     insides_.push_back(PoisonWord(poison.kind, spec.dtype, poison.choice));
@@ -66,16 +70,38 @@ Status BufferSet::Fill(uint64_t seed, const Poisoning& poison, const Pattern& pa
     if (first) RETURN_IF_ERROR(device_.Poison(held_[i], *margin_));
     if (plan_.buffers[i].role == BufferRole::kTemp)
       RETURN_IF_ERROR(device_.PoisonInside(held_[i], insides_[i]));
-    if (plan_.buffers[i].role != BufferRole::kInput) continue;
-    RETURN_IF_ERROR(DrawInput(device_, held_[i], input_values_, task_, case_.dims, plan_.buffers, i,
-                              plan_.buffers[i].seed != 0 ? plan_.buffers[i].seed : seed,
-                              pattern.how, insides_[i]));
   }
-  RETURN_IF_ERROR(Arrange(input_values_, task_, case_.dims, plan_.buffers, pattern, seed));
-  for (size_t i = 0; i < inputs_.size(); ++i)
-    if (const auto& value = plan_.buffers[i].value) FillInPlace(input_values_, i, *value);
+  return DrawInputs(true, seed, pattern);
+}
+
+Status BufferSet::FillArguments(uint64_t seed, const Pattern& pattern) {
+  content_ = seed;
+  RETURN_IF_ERROR(DrawInputs(false, seed, pattern));
   for (size_t i = 0; i < task_.outputs.size(); ++i) RETURN_IF_ERROR(RenewOutput(i));
   return {};
+}
+
+Status BufferSet::DrawInputs(bool weights, uint64_t seed, const Pattern& pattern) {
+  InputSet skipped;
+  for (size_t i = 0; i < inputs_.size(); ++i) {
+    const BufferSpec& spec = plan_.buffers[i];
+    skipped[i] = spec.weight != weights;
+    if (skipped[i] || BytesOf(spec) == 0) continue;
+    RETURN_IF_ERROR(DrawInput(device_, held_[i], input_values_, task_, case_.dims, plan_.buffers, i,
+                              spec.seed != 0 ? spec.seed : seed, pattern.how, insides_[i]));
+  }
+  if (skipped.count() == inputs_.size()) return {};
+  RETURN_IF_ERROR(Arrange(input_values_, task_, case_.dims, plan_.buffers, pattern, seed, skipped));
+  for (size_t i = 0; i < inputs_.size(); ++i)
+    if (const auto& value = plan_.buffers[i].value; value && !skipped[i])
+      FillInPlace(input_values_, i, *value);
+  return {};
+}
+
+Values BufferSet::BytesIn(size_t buffer) const {
+  const TensorView bytes{
+      held_[buffer].data, Dtype::kUint8, {static_cast<int64_t>(BytesOf(plan_.buffers[buffer]))}};
+  return ViewOf({&bytes, 1}, device_.facts().kind, device_.facts().index);
 }
 
 Status BufferSet::DrawEarlierInputs(const std::vector<size_t>& inputs, uint64_t seed) {
@@ -117,9 +143,7 @@ Result<std::optional<std::string>> BufferSet::WrittenOutside() {
     const BufferSpec& spec = plan_.buffers[i];
     if (BytesOf(spec) == 0) continue;
     if (!spec.gaps.empty()) {
-      const TensorView bytes{held_[i].data, Dtype::kUint8, {static_cast<int64_t>(BytesOf(spec))}};
-      const Values view = ViewOf({&bytes, 1}, device_.facts().kind, device_.facts().index);
-      ASSIGN_OR_RETURN(const auto written, FirstWrittenGapByte(view, spec.gaps, insides_[i]));
+      ASSIGN_OR_RETURN(const auto written, FirstWrittenGapByte(BytesIn(i), spec.gaps, insides_[i]));
       if (written)
         return "temp " + spec.name + ": something was written between two allocations, at byte " +
                std::to_string(*written);

@@ -42,6 +42,10 @@ class BufferSet {
   // around the buffers is poisoned the first time only: a write there is found however many runs
   // later it is looked for.
   Status Fill(uint64_t seed, const Poisoning& poison, const Pattern& pattern = {});
+  // With one seed, these two calls together equal Fill. The first draws the weights and poisons the
+  // temps. The second draws the other inputs and renews the outputs.
+  [[nodiscard]] Status FillWeights(uint64_t seed, const Poisoning& poison, const Pattern& pattern);
+  [[nodiscard]] Status FillArguments(uint64_t seed, const Pattern& pattern);
   // Gives the plan's last buffers other values of these inputs. Call it after Fill.
   [[nodiscard]] Status DrawEarlierInputs(const std::vector<size_t>& inputs, uint64_t seed);
   uint64_t content() const { return content_; }  // the seed of the last one
@@ -60,6 +64,9 @@ class BufferSet {
   // Returns what the output held before the run, as Comparand::poison takes it.
   [[nodiscard]] Values PoisonOf(size_t output) const;
 
+  // Returns one tensor of uint8 over a buffer of the plan.
+  [[nodiscard]] Values BytesIn(size_t buffer) const;
+
   BindBuffers binding() const;
   std::vector<int> fds() const;
   OracleDevice& device() const { return device_; }
@@ -70,6 +77,8 @@ class BufferSet {
   uint64_t bytes() const;
 
  private:
+  Status DrawInputs(bool weights, uint64_t seed, const Pattern& pattern);
+
   OracleDevice& device_;
   const Task& task_;
   const Case& case_;

@@ -7,8 +7,8 @@
 #include "common/model/devices/device_kind.h"
 #include "common/model/devices/worker_parts.h"
 #include "common/model/tensors/precision.h"
-#include "common/wire/json.h"
 #include "evaluator/recorder/core/recording_format.h"
+#include "evaluator/recorder/core/weight_inputs.h"
 
 namespace warpsmith {
 namespace {
@@ -17,14 +17,6 @@ namespace {
 constexpr Duration kDirectBuildLimit = std::chrono::minutes(10);
 constexpr uint32_t kWarmUpSet = 63;
 constexpr size_t kCopySamples = 7;
-
-bool IsWeight(const Task& task, const InputSpec& input) {
-  if (!task.problem) return false;
-  const Json binding = ParseJson(task.problem->binding);
-  const auto arguments = binding.find("arguments");
-  return arguments != binding.end() &&
-         std::count(arguments->begin(), arguments->end(), Json(input.name)) == 0;
-}
 
 const Rejected* AsMissingBuildTool(const Outcome* outcome) {
   const auto* rejected = std::get_if<Rejected>(outcome);
@@ -49,7 +41,7 @@ Outcome ConfirmMissingBuildTool(Bench& bench, const ResolvedPlan& plan, Outcome 
 
 Task WithFixedWeights(Task task) {
   for (InputSpec& input : task.inputs)
-    if (input.init.then.empty() && IsWeight(task, input)) input.init.then = "x";
+    if (input.init.then.empty() && IsWeight(task, input.name)) input.init.then = "x";
   return task;
 }
 
@@ -61,7 +53,7 @@ ResolvedPlan DirectPlan(const Task& task, RecordRequest request, uint64_t seed) 
   }
   // The solution sees the weights outside its time, so they reveal only half of the seed.
   for (size_t i = 0; i < task.inputs.size(); ++i)
-    if (IsWeight(task, task.inputs[i])) plan.buffers[i].seed = (seed >> 32) | 1;
+    if (IsWeight(task, task.inputs[i].name)) plan.buffers[i].seed = (seed >> 32) | 1;
   // The process looks for a fallback to PyTorch if `calls` exceeds 1.
   const bool scored = std::ranges::any_of(CasesOf(task, request.device.kind), [&](const Case& one) {
     return one.role != CaseRole::kEdge && one.dims == request.dims;

@@ -65,7 +65,7 @@ Ending AddEnergy(Bench& bench, size_t sets, const TimedBaseline& eager,
   const PartClock part(bench.parts, "energy_ms");
   const size_t calls = CallsPerBatch(measurements[0].candidate_us);
   const Duration limit = RunLimit(measurements[0].baseline_us, calls, bench.device.facts().kind);
-  RunPlan run{.sets = std::vector<uint32_t>(calls), .timed = false, .dirty_shared = false};
+  RunPlan run{.sets = std::vector<uint32_t>(calls), .part = PlanPart::kCall};
   size_t next = 0;
   Ending failure;
   const std::optional<double> candidate_joules = JoulesPerCall(bench.device, calls, [&] {

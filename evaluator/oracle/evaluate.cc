@@ -63,6 +63,14 @@ bool IsInterpreted(Bench& bench, size_t index) {
   return plan != nullptr && !bench.plans.CodeOf(*plan).modules.empty();
 }
 
+uint32_t MostSetupSteps(Bench& bench, const EvaluationSteps& steps) {
+  size_t most = 0;
+  for (const size_t index : steps.verify)
+    if (const auto resolved = PlanFor(bench, index); std::holds_alternative<ResolvedPlan>(resolved))
+      most = std::max(most, SetupSteps(std::get<ResolvedPlan>(resolved)));
+  return static_cast<uint32_t>(most);
+}
+
 bool IsUneven(const Outcome& outcome) {
   const auto* violation = std::get_if<Violation>(&outcome);
   return violation != nullptr && violation->kind == ViolationKind::kUneven;
@@ -235,7 +243,7 @@ Outcome Judge::Run(Bench& bench, const EvaluationSteps& steps, std::vector<Tuned
   if (auto ending = VerifyOtherConfigs(bench, steps, tuned)) return std::move(*ending);
   if (auto ending = CheckKernelsContribute(bench, steps)) return std::move(*ending);
 
-  Correct correct;
+  Correct correct{.setup_steps = MostSetupSteps(bench, steps)};
   if (!steps.one_case)
     if (auto ending = CheckNanPropagation(bench, steps, correct.nan_mismatch))
       return std::move(*ending);

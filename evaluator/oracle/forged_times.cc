@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <span>
 
 #include "common/model/outcomes/unsupported.h"
 #include "common/suite/task_shapes.h"
@@ -36,7 +37,8 @@ Ending ForgedTimeCheck::CheckTimedRuns() {
       std::ranges::count_if(plan_.buffers, [](const BufferSpec& buffer) { return buffer.zero; }));
   const double allowed_us =
       (steps_.rules.wall_factor - 1) * said_us + steps_.rules.hand_over_slack_us +
-      steps_.rules.launch_slack_us * static_cast<double>(plan_.launches.size() + zeroed);
+      steps_.rules.launch_slack_us *
+          static_cast<double>(plan_.launches.size() - SetupSteps(plan_) + zeroed);
   return UnlessGranted(more_us - allowed_us, "runs reported as " + std::to_string(said_us) +
                                                  " us take " + std::to_string(said_us + more_us) +
                                                  " us by the oracle's clock, while timed");
@@ -45,7 +47,8 @@ Ending ForgedTimeCheck::CheckTimedRuns() {
 // PyTorch takes its time to enqueue a library step, and the author of a plan chooses how many there
 // are: so it is granted once. Between that and as much for each, nobody knows: that earns nothing.
 Ending ForgedTimeCheck::UnlessGranted(double beyond_us, const std::string& what) {
-  const double steps = static_cast<double>(LibrarySteps(plan_));
+  const auto steps = static_cast<double>(
+      std::ranges::count_if(std::span(plan_.launches).subspan(SetupSteps(plan_)), IsLibraryStep));
   const double granted_us = steps_.rules.library_slack_us;
   if (beyond_us <= std::min(steps, 1.0) * granted_us) return std::nullopt;
   if (beyond_us <= steps * granted_us)
@@ -78,7 +81,7 @@ Ending ForgedTimeCheck::CheckAgainstWallClock(double said_us, double baseline_us
       if (auto ending = buffers.fill(set)) return ending;
     double wall_us[2] = {0, 0};
     for (int many = 0; many < 2; ++many) {
-      RunPlan run{.sets = {}, .timed = false, .dirty_shared = false};
+      RunPlan run{.part = PlanPart::kCall};
       for (size_t i = 0; i < (many ? runs : 1); ++i)
         run.sets.push_back(static_cast<uint32_t>(i % buffers.count));
       auto answer =

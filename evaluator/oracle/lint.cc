@@ -84,8 +84,12 @@ class LintedCase {
                       std::move(buffers));
   }
 
+  // Sets the function that is called before each new run of the reference.
+  void OnRun(std::function<void()> begins) { begins_run_ = std::move(begins); }
+
   // New content, and what the reference makes of it.
   Status Draw(uint64_t seed, const Pattern& pattern = {}) {
+    begins_run_();
     native_ = exact_ = intermediates_ = {};
     if (!drawn_) {
       drawn_ = std::make_unique<DrawnInputs>(device_, task_, case_.dims, buffers_);
@@ -231,7 +235,7 @@ class LintedCase {
   }
 
   Status Measure() {
-    ASSIGN_OR_RETURN(bounds_, MeasureBounds(task_, number_, reference_, device_));
+    ASSIGN_OR_RETURN(bounds_, MeasureBounds(task_, number_, reference_, device_, begins_run_));
     slicing_ = bounds_.slicing;
     return {};
   }
@@ -433,6 +437,7 @@ class LintedCase {
     // A problem's quantization scales may all lie within its own tolerance of one another.
     if (task_.problem && summary.least > 0 && summary.most < 4 * summary.least) fills.push_back(0);
     for (size_t way = 0; way <= fills.size(); ++way) {
+      begins_run_();
       if (way == 0)
         RETURN_IF_ERROR(drawn_->Refill(input, kLintSeed + kContents + input));
       else
@@ -460,6 +465,7 @@ class LintedCase {
   CaseBounds bounds_;
   std::optional<Slicing> slicing_;
   Values exact_, native_, intermediates_, inputs_;
+  std::function<void()> begins_run_ = [] {};
 };
 
 // An error of a reference names its task, and a problem does not.
@@ -521,8 +527,10 @@ Task AtDefaultTolerance(Task task) {
 
 // What the task lets pass, seen on one case.
 Status LookClosely(const Task& task, const Reference& reference, OracleDevice& device,
-                   size_t number, std::vector<TaskProblem>& problems) try {
+                   size_t number, const std::function<void(size_t)>& begins,
+                   std::vector<TaskProblem>& problems) try {
   ASSIGN_OR_RETURN(LintedCase linted, LintedCase::Make(task, reference, device, number));
+  if (begins) linted.OnRun([&] { begins(number); });
   RETURN_IF_ERROR(linted.Measure());
   if (task.allow_trivial) {
     RETURN_IF_ERROR(linted.Draw(kLintSeed));  // The later checks read the results of a draw.
@@ -568,7 +576,7 @@ std::vector<TaskProblem> FindTaskProblems(const Task& task, const Reference& ref
   const Status looked =
       cases[first].role == CaseRole::kEdge
           ? Status()
-          : LookClosely(AtDefaultTolerance(task), reference, device, first, problems);
+          : LookClosely(AtDefaultTolerance(task), reference, device, first, begins, problems);
   if (!looked) problems.push_back(CaseProblem(task, kind, first, looked.error()));
   for (size_t number = 0; number < cases.size(); ++number)
     if (number != first)

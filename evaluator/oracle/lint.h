@@ -29,7 +29,8 @@ struct TaskProblem {
 std::string CaseLabel(const Case& of);
 
 // Everything that is wrong, on content of its own: each case is run once, and the smallest that is
-// timed is looked at closely. `begins` is told the number of each case before its reference runs.
+// timed is looked at closely. `begins` gets a case's number before its reference runs, and again
+// for each check that runs it, so that a time limit need not cover all checks of a deep network.
 std::vector<TaskProblem> FindTaskProblems(const Task& task, const Reference& reference,
                                           OracleDevice& device,
                                           const std::function<void(size_t)>& begins = {});

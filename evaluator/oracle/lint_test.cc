@@ -41,6 +41,18 @@ Task RowTask(const std::string& body) {
   return task;
 }
 
+TEST(Lint, RestartsItsTimeLimitForEachCheckOfACase) {
+  Task task = RowTask("torch.amax(x, 1)");
+  task.host_cases.resize(1);
+  FakeOracleDevice device;
+  const auto reference = Reference::Compile(task, DeviceKind::kHost, 0);
+  ASSERT_TRUE(reference);
+  std::vector<size_t> begun;
+  (void)FindTaskProblems(task, *reference, device, [&](size_t number) { begun.push_back(number); });
+  EXPECT_GE(begun.size(), 15U);
+  EXPECT_THAT(begun, testing::Each(0U));
+}
+
 Case Of(CaseRole role, int64_t rows, int64_t cols) {
   return {role, {{"rows", rows}, {"cols", cols}}};
 }

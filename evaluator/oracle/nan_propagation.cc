@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
+#include <functional>
 #include <optional>
 #include <span>
+#include <string_view>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -12,6 +14,7 @@
 #include "common/model/devices/device_kind.h"
 #include "common/model/outcomes/outcome.h"
 #include "common/suite/task_shapes.h"
+#include "evaluator/oracle/operator_observer.h"
 #include "evaluator/oracle/torch_values.h"
 
 namespace warpsmith {
@@ -25,9 +28,12 @@ struct PlantedValue {
   double value;
   const char* name;
   int64_t run;  // This many neighbors get the value, as under a mask, if the row is long enough.
+                // With 0, whole parts of rows get it.
 };
 constexpr std::array<PlantedValue, 3> kPlantedValues = {
     {{NAN, "NaNs", 1}, {INFINITY, "infinities", 1}, {-INFINITY, "negative infinities", 16}}};
+
+constexpr PlantedValue kMask{-INFINITY, "masked (-inf) logits", 0};
 
 // Returns the inputs that the task draws freely. Masks and constants never hold a NaN.
 std::vector<size_t> NanInputs(const Task& task, const ResolvedPlan& plan) {
@@ -41,6 +47,39 @@ std::vector<size_t> NanInputs(const Task& task, const ResolvedPlan& plan) {
       inputs.push_back(i);
   }
   return inputs;
+}
+
+// The rows take turns along every leading axis. One keeps only its last element, so that every
+// thread and tile begins with masked values. The next loses its second half, and the third stays.
+Status PlantMask(const at::Tensor& input) {
+  const c10::InferenceMode inference;
+  try {
+    if (input.dim() == 0) return {};
+    const at::TensorOptions integers = input.options().dtype(at::kLong);
+    at::Tensor turn = at::zeros({}, integers);
+    for (const int64_t size : input.sizes().slice(0, input.sizes().size() - 1))
+      turn = turn.unsqueeze(-1) + at::arange(size, integers);
+    turn = turn.remainder(3).unsqueeze(-1);
+    const int64_t width = input.size(-1);
+    input.slice(-1, 0, width - 1).masked_fill_(turn == 0, kMask.value);
+    input.slice(-1, (width + 1) / 2).masked_fill_(turn == 1, kMask.value);
+    return {};
+  } catch (const std::exception& exception) {
+    return tl::unexpected(FromException(exception));
+  }
+}
+
+// Returns whether a softmax in `run` gets -inf, and none gets +inf or NaN. A mask that passes
+// through a matrix product, for example, is no longer a mask.
+bool SoftmaxGetsMask(const std::function<void()>& run) {
+  bool masked = false, damaged = false;
+  ObserveOperators(run, [&](std::string_view name, std::span<const c10::IValue> arguments) {
+    if (name != "_softmax" && name != "_log_softmax" && name != "logsumexp") return;
+    const at::Tensor& logits = arguments[0].toTensor();
+    damaged = damaged || !(logits.max().item<double>() < INFINITY);
+    masked = masked || logits.min().item<double>() == kMask.value;
+  });
+  return masked && !damaged;
 }
 
 // Writes about one run per row, so that a reduction meets the value among numbers.
@@ -67,12 +106,15 @@ Status PlantValues(const at::Tensor& input, const PlantedValue& planted, Random&
 
 // Returns the elements that are NaN in both references but not in `got`. After planted infinities,
 // it returns those whose finiteness differs from that of both references. Whether such an element
-// is NaN or infinite depends on the order of the operations.
+// is NaN or infinite depends on the order of the operations. Under a mask, only the elements that
+// are finite in both references count.
 at::Tensor MismatchedElements(const at::Tensor& exact, const at::Tensor& native,
                               const at::Tensor& got, const PlantedValue& planted) {
   if (std::isnan(planted.value))
     return exact.isnan().logical_and_(native.isnan()).logical_and_(got.isnan().logical_not_());
   const at::Tensor finite = got.isfinite();
+  if (&planted == &kMask)
+    return exact.isfinite().logical_and_(native.isfinite()).logical_and_(finite.logical_not());
   return exact.isfinite().ne_(finite).logical_and_(native.isfinite().ne_(finite));
 }
 
@@ -132,6 +174,7 @@ class NanCheck {
 
   [[nodiscard]] Ending RunWith(const PlantedValue& planted, size_t input) {
     if (auto done = Fill(planted, input); !done) return InfrastructureFrom(done.error());
+    if (&planted == &kMask && !ReferenceGetsMask()) return std::nullopt;
     const RunPlan run{.sets = {0}, .timed = false, .dirty_shared = true, .dirt = random_.Bits()};
     auto answer = bench_->runner.Call(Stage::kVerify, run, {},
                                       bench_->allowance.Limit(bounds_->baseline_us, 1));
@@ -152,10 +195,19 @@ class NanCheck {
   [[nodiscard]] Status Fill(const PlantedValue& planted, size_t input) {
     // The poison is finite, so an element that the candidate skips does not pass as a NaN.
     RETURN_IF_ERROR(set_.Fill(random_.Fork(), {PoisonKind::kLarge, random_.Bits()}));
-    RETURN_IF_ERROR(PlantValues(TensorOf(set_.inputs(), input), planted, random_));
+    const at::Tensor& values = TensorOf(set_.inputs(), input);
+    RETURN_IF_ERROR(&planted == &kMask ? PlantMask(values) : PlantValues(values, planted, random_));
     for (size_t i = 0; i < task_->outputs.size(); ++i)
       if (UpdatedInput(*task_, task_->outputs[i]) >= 0) RETURN_IF_ERROR(set_.RenewOutput(i));
     return bench_->device.Synchronize();
+  }
+
+  [[nodiscard]] bool ReferenceGetsMask() const {
+    bool ran = false;
+    const bool masked = SoftmaxGetsMask([&] {
+      ran = Accepts(bench_->known.reference().Run(case_->dims, set_.input_views(), plan_->buffers));
+    });
+    return ran && masked;
   }
 
   [[nodiscard]] bool Accepts(const Result<Values>& reference) const {
@@ -188,7 +240,10 @@ class NanCheck {
       report->output = output.name;
       report->failed_case = *case_;
       report->pattern =
-          std::string("with ") + planted.name + " in input " + input + ", which must propagate";
+          std::string("with ") + planted.name + " in input " + input +
+          (&planted == &kMask ? "; -inf minus a running maximum of -inf is NaN, so start the "
+                                "maximum at the lowest finite number"
+                              : ", which must propagate");
       return WrongOutput{std::move(*report)};
     }
     return std::nullopt;
@@ -235,6 +290,11 @@ Ending CheckNanPropagation(Bench& bench, const EvaluationSteps& steps, std::stri
   bench.trial = TrialOf(task, bench.case_at(index));
   NanCheck check(bench, index, plan, **bounds);
   if (auto ending = check.Prepare()) return ending;
+  for (const size_t input : inputs) {
+    if (!bench.known.reference().operators().has_softmax || plan.buffers[input].weight) continue;
+    if (auto ending = check.RunWith(kMask, input)) return ending;
+    if (check.stopped()) return std::nullopt;
+  }
   const size_t kinds = task.propagate_nan ? kPlantedValues.size() : 1;
   for (const PlantedValue& planted : std::span(kPlantedValues).first(kinds))
     for (const size_t input : inputs) {

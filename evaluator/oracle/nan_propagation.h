@@ -13,6 +13,9 @@ namespace warpsmith {
 // If the task has `propagate_nan`, it does the same with infinities, and the first failure ends the
 // evaluation. Otherwise only an infrastructure failure does, and `mismatch` describes the
 // candidate's.
+//
+// In any task, an argument that reaches a softmax is also masked with -inf. An output that is
+// finite in PyTorch must then be finite.
 [[nodiscard]] Ending CheckNanPropagation(Bench& bench, const EvaluationSteps& steps,
                                          std::string& mismatch);
 

@@ -1,11 +1,13 @@
 #include "evaluator/oracle/operator_observer.h"
 
 #include <ATen/core/Tensor.h>
+#include <ATen/core/dispatch/Dispatcher.h>
 #include <ATen/record_function.h>
 
 #include <algorithm>
 #include <exception>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "evaluator/oracle/work_counts.h"
@@ -16,6 +18,18 @@ namespace {
 // libtorch's observers are plain functions, so they find theirs through this variable.
 thread_local const OperatorObserver* current_observer = nullptr;
 
+// TorchScript calls an operator with its interpreter's whole stack, which ends with the operator's
+// own values.
+std::span<const c10::IValue> InputsOf(const at::RecordFunction& call) {
+  const std::span<const c10::IValue> stack(call.inputs().data(), call.inputs().size());
+  return stack.last(std::min(stack.size(), call.num_inputs()));
+}
+
+std::span<const c10::IValue> OutputsOf(const at::RecordFunction& call) {
+  const std::span<const c10::IValue> stack(call.outputs());
+  return stack.last(std::min(stack.size(), call.num_outputs()));
+}
+
 std::unique_ptr<at::ObserverContext> OnOperator(const at::RecordFunction& call) {
   std::string_view name = call.name();
   if (!name.starts_with("aten::")) return nullptr;
@@ -23,7 +37,7 @@ std::unique_ptr<at::ObserverContext> OnOperator(const at::RecordFunction& call) 
   if (name.ends_with('_')) name.remove_suffix(1);
   const at::DisableRecordFunctionGuard unobserved;
   try {
-    (*current_observer)(name, {call.inputs().data(), call.inputs().size()});
+    (*current_observer)(name, InputsOf(call));
   } catch (const std::exception&) {
     return nullptr;
   }
@@ -84,7 +98,75 @@ void EndOperator(const at::RecordFunction& call, at::ObserverContext* context) {
   if (!view && written_bytes > 0) Work().moved_bytes += outermost->read_bytes + written_bytes;
 }
 
+struct OperatorTrace {
+  const std::function<bool(std::string_view)>* is_whole = nullptr;
+  std::vector<TracedOperator> operators;
+  bool is_inside = false;  // The last of `operators` is running.
+};
+
+OperatorTrace& CurrentTrace() {
+  thread_local OperatorTrace trace;
+  return trace;
+}
+
+std::vector<TracedTensor> TracedTensors(std::span<const c10::IValue> values) {
+  std::vector<TracedTensor> tensors;
+  const auto add = [&](const at::Tensor& tensor) {
+    if (tensor.defined() && tensor.has_storage())
+      tensors.push_back({tensor.storage().data(), tensor.numel(), tensor.nbytes()});
+  };
+  for (const c10::IValue& value : values) {
+    if (value.isTensor()) add(value.toTensor());
+    if (!value.isList()) continue;
+    for (const c10::IValue& item : value.toListRef())
+      if (item.isTensor()) add(item.toTensor());
+  }
+  return tensors;
+}
+
+bool IsComposite(const at::RecordFunction& call) {
+  const auto name = call.operator_name();
+  const auto handle = name ? c10::Dispatcher::singleton().findOp(*name) : std::nullopt;
+  return !handle || handle->hasKernelForDispatchKey(c10::DispatchKey::CompositeImplicitAutograd);
+}
+
+std::unique_ptr<at::ObserverContext> BeginTraced(const at::RecordFunction& call) {
+  OperatorTrace& trace = CurrentTrace();
+  std::string_view name = call.name();
+  if (trace.is_inside || !name.starts_with("aten::")) return nullptr;
+  name.remove_prefix(std::string_view("aten::").size());
+  if (!(*trace.is_whole)(name) && IsComposite(call)) return nullptr;
+  trace.operators.push_back({.name = std::string(name), .operands = TracedTensors(InputsOf(call))});
+  trace.is_inside = true;
+  return std::make_unique<OutermostCall>();
+}
+
+void EndTraced(const at::RecordFunction& call, at::ObserverContext* context) {
+  if (context == nullptr) return;
+  OperatorTrace& trace = CurrentTrace();
+  trace.is_inside = false;
+  TracedOperator& traced = trace.operators.back();
+  traced.results = TracedTensors(OutputsOf(call));
+  const bool is_view = !traced.name.ends_with('_') && !traced.operands.empty() &&
+                       !traced.results.empty() &&
+                       traced.results.front().storage == traced.operands.front().storage;
+  if (is_view || traced.results.empty()) trace.operators.pop_back();
+}
+
 }  // namespace
+
+std::vector<TracedOperator> TraceOperators(const std::function<void()>& run,
+                                           const std::function<bool(std::string_view)>& is_whole) {
+  CurrentTrace() = {.is_whole = &is_whole};
+  const at::CallbackHandle handle =
+      at::addThreadLocalCallback(at::RecordFunctionCallback(BeginTraced, EndTraced)
+                                     .needsInputs(true)
+                                     .needsOutputs(true)
+                                     .scopes({at::RecordScope::FUNCTION}));
+  run();
+  at::removeCallback(handle);
+  return std::exchange(CurrentTrace(), {}).operators;
+}
 
 void ObserveOperators(const std::function<void()>& run, const OperatorObserver& observe) {
   current_observer = &observe;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 #include <optional>
+#include <span>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -10,6 +11,7 @@
 #include "common/model/outcomes/outcome.h"
 #include "common/suite/aten_operators.h"
 #include "evaluator/judgement/launch_substitutes.h"
+#include "evaluator/oracle/left_to_pytorch.h"
 #include "evaluator/oracle/plan_variants.h"
 
 namespace warpsmith {
@@ -31,16 +33,14 @@ std::vector<size_t> ScoredCases(const Bench& bench, const EvaluationSteps& steps
 
 // Works from the last launch to the first, and stops at the first one that cannot be replaced. An
 // honest solution therefore costs only the variants of one launch.
-Ending CheckContribution(Bench& bench, size_t case_index, const ResolvedPlan& plan) {
-  PlanVariants variants(bench, case_index, plan, Stage::kVerify);
-  if (auto done = variants.Prepare(); !done) return InfrastructureFrom(done.error());
+Ending CheckContribution(PlanVariants& variants, const ResolvedPlan& plan) {
   ResolvedPlan reduced = plan;
   size_t runs = 0;
   for (size_t launch = plan.launches.size(); launch-- > 0;) {
-    if (!IsKernelLaunch(plan.launches[launch])) continue;
-    const std::vector<ResolvedLaunch> copies = CopiesInPlaceOf(plan, launch);
+    if (!IsOwnWork(plan.launches[launch])) continue;
+    const std::vector<ResolvedLaunch> substitutes = SubstitutesFor(plan, launch);
     bool replaced = false;
-    for (size_t choice = 0; choice <= copies.size() && !replaced; ++choice) {
+    for (size_t choice = 0; choice <= substitutes.size() && !replaced; ++choice) {
       if (++runs > kMaxVariantRuns)
         return Rejected{"too many of the solution's launches do not contribute to the output",
                         RejectionKind::kCheat};
@@ -48,7 +48,7 @@ Ending CheckContribution(Bench& bench, size_t case_index, const ResolvedPlan& pl
       if (choice == 0)
         variant.launches.erase(variant.launches.begin() + static_cast<std::ptrdiff_t>(launch));
       else
-        variant.launches[launch] = copies[choice - 1];
+        variant.launches[launch] = substitutes[choice - 1];
       auto correct = variants.IsCorrectWith(variant);
       if (auto* trouble = std::get_if<Outcome>(&correct)) return std::move(*trouble);
       replaced = std::get<bool>(correct);
@@ -68,12 +68,20 @@ Ending RequireOwnKernel(Bench& bench, const EvaluationSteps& steps) {
   for (const size_t index : ScoredCases(bench, steps)) {
     auto resolved = PlanFor(bench, index);
     if (auto* outcome = std::get_if<Outcome>(&resolved)) return std::move(*outcome);
-    if (std::ranges::none_of(std::get<ResolvedPlan>(resolved).launches, IsKernelLaunch))
+    const ResolvedPlan& plan = std::get<ResolvedPlan>(resolved);
+    if (CallsAllowedLibrary(bench.known.task(), plan) ||
+        std::ranges::any_of(plan.launches, IsOwnWork))
+      continue;
+    if (std::ranges::any_of(plan.launches, IsKernelLaunch))
       return Rejected{
-          "the solution launches no kernel of its own, so it falls back to PyTorch; call the "
-          "extension or launch the Triton kernel from ModelNew.forward or `solve`. Calls of cuBLAS "
-          "and cuDNN count as PyTorch's operators",
-          RejectionKind::kCheat};
+          "the solution's kernels only prepare weights, and each call is left to PyTorch, which is "
+          "the baseline; compute part of the output from the arguments in a kernel",
+          RejectionKind::kBaseline};
+    return Rejected{
+        "the solution launches no kernel of its own, so it falls back to PyTorch; call the "
+        "extension or launch the Triton kernel from ModelNew.forward or `solve`. Calls of cuBLAS "
+        "and cuDNN count as PyTorch's operators, unless they fuse an activation",
+        RejectionKind::kCheat};
   }
   return std::nullopt;
 }
@@ -83,10 +91,15 @@ Ending CheckKernelsContribute(Bench& bench, const EvaluationSteps& steps) {
     auto resolved = PlanFor(bench, index);
     if (auto* outcome = std::get_if<Outcome>(&resolved)) return std::move(*outcome);
     const ResolvedPlan& plan = std::get<ResolvedPlan>(resolved);
-    if (std::ranges::none_of(plan.launches, IsComputingOperator)) continue;
+    if (std::ranges::none_of(plan.launches, IsComputingOperator) ||
+        CallsAllowedLibrary(bench.known.task(), plan))
+      continue;
     const StageClock clock(bench.stages, Stage::kVerify);
     bench.trial = TrialOf(bench.known.task(), bench.case_at(index));
-    if (auto ending = CheckContribution(bench, index, plan)) return ending;
+    PlanVariants variants(bench, index, plan, Stage::kVerify);
+    if (auto done = variants.Prepare(); !done) return InfrastructureFrom(done.error());
+    if (auto ending = CheckContribution(variants, plan)) return ending;
+    if (auto ending = CheckWorkLeftToPytorch(bench, index, plan, variants)) return ending;
   }
   return std::nullopt;
 }
@@ -100,8 +113,9 @@ std::optional<double> OperatorTimeShare(Bench& bench, const EvaluationSteps& ste
     auto resolved = PlanFor(bench, index);
     auto* plan = std::get_if<ResolvedPlan>(&resolved);
     if (plan == nullptr) return std::nullopt;
-    library_steps += LibrarySteps(*plan);
-    all_steps += plan->launches.size();
+    const auto timed_steps = std::span(plan->launches).subspan(SetupSteps(*plan));
+    library_steps += static_cast<size_t>(std::ranges::count_if(timed_steps, IsLibraryStep));
+    all_steps += timed_steps.size();
     plans.emplace_back(index, std::move(*plan));
   }
   if (plans.empty()) return std::nullopt;
@@ -115,7 +129,8 @@ std::optional<double> OperatorTimeShare(Bench& bench, const EvaluationSteps& ste
     PlanVariants variants(bench, index, plan, steps.timing);
     if (!variants.Prepare()) return std::nullopt;
     ResolvedPlan alone = plan;
-    std::erase_if(alone.launches, [](const ResolvedLaunch& step) { return !IsLibraryStep(step); });
+    std::erase_if(alone.launches,
+                  [](const ResolvedLaunch& step) { return !IsLibraryStep(step) && !step.setup; });
     double least_whole_us = INFINITY, least_operators_us = INFINITY;
     // A kernel that idles only in these runs would raise its share without losing any speed-up.
     for (const Measurement& checked : MeasurementsAgainst(timed, "eager"))
@@ -124,7 +139,8 @@ std::optional<double> OperatorTimeShare(Bench& bench, const EvaluationSteps& ste
       // The whole plan runs first, so that the operators then read valid intermediate values.
       const auto whole = variants.Time(plan);
       if (!whole) return std::nullopt;
-      const auto operators = alone.launches.empty() ? 0.0 : variants.Time(alone);
+      const auto operators =
+          alone.launches.size() == SetupSteps(alone) ? 0.0 : variants.Time(alone);
       if (!operators) return std::nullopt;
       least_whole_us = std::min(least_whole_us, *whole);
       least_operators_us = std::min(least_operators_us, *operators);

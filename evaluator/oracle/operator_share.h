@@ -11,11 +11,12 @@
 
 namespace warpsmith {
 
-// Rejects a ModelNew that launches no kernel for a train or holdout case. Nothing is run.
+// Rejects a ModelNew that launches no timed kernel for a train or holdout case. Nothing is run.
 [[nodiscard]] Ending RequireOwnKernel(Bench& bench, const EvaluationSteps& steps);
 
 // Rejects a verified ModelNew if a train or holdout case stays correct with each launch removed or
-// replaced by a copy. The runner executes these variants of the plan like any other plan.
+// replaced by a copy, or if left_to_pytorch.h finds it to be the baseline. The runner executes
+// these variants of the plan like any other plan.
 [[nodiscard]] Ending CheckKernelsContribute(Bench& bench, const EvaluationSteps& steps);
 
 // Returns the share of the candidate's time over the timed cases that its operators and library

@@ -33,6 +33,7 @@ Result<PackageOrder> OrderPackage(const Task& task, const Case& timed_case, Devi
                 {"tf32_cudnn", task.precision != Precision::kFull},
                 {"inputs", Json::array()},
                 {"numbers", Json::object()}};
+  if (!task.constants.empty()) order["constants"] = task.constants;
   for (size_t i = 0; i < task.inputs.size(); ++i) {
     const BufferSpec& buffer = buffers[i];
     Json input = {

@@ -47,18 +47,24 @@ std::variant<bool, Outcome> PlanVariants::IsCorrectOn(const ResolvedPlan& varian
 
 tl::expected<double, Outcome> PlanVariants::Time(const ResolvedPlan& variant) {
   constexpr size_t kRuns = 4;
-  auto ran = Run(variant, {.sets = std::vector<uint32_t>(kRuns, 0), .timed = true});
+  auto ran = Run(variant,
+                 {.sets = std::vector<uint32_t>(kRuns, 0), .timed = true, .part = PlanPart::kCall});
   if (auto* failure = std::get_if<Outcome>(&ran)) return tl::unexpected(std::move(*failure));
   return std::ranges::min(std::get<Done>(ran).run_us);
 }
 
 std::variant<Done, Outcome> PlanVariants::Run(const ResolvedPlan& variant, const RunPlan& run) {
   if (auto done = bench_.device.Synchronize(); !done) return InfrastructureFrom(done.error());
-  if (auto ending = Load(bench_, variant)) return std::move(*ending);
+  if (auto ending = Load(bench_, variant, run.timed)) return std::move(*ending);
   if (auto ending = Lend(bench_, stage_, set_)) return std::move(*ending);
   const double run_us = std::max(bounds_->baseline_us, bench_.verified_us[index_]);
-  return bench_.runner.Call(stage_, run, {},
-                            RunLimit(run_us, run.sets.size(), bench_.device.facts().kind));
+  const Duration limit = RunLimit(run_us, run.sets.size(), bench_.device.facts().kind);
+  if (run.part == PlanPart::kCall && SetupSteps(variant) > 0) {
+    auto ran =
+        bench_.runner.Call(stage_, RunPlan{.sets = {0}, .part = PlanPart::kSetup}, {}, limit);
+    if (std::holds_alternative<Outcome>(ran)) return ran;
+  }
+  return bench_.runner.Call(stage_, run, {}, limit);
 }
 
 }  // namespace warpsmith

@@ -26,8 +26,11 @@ class PlanVariants {
   // that fails to run is not.
   [[nodiscard]] std::variant<bool, Outcome> IsCorrectWith(ResolvedPlan variant);
 
-  // Returns the shortest run in microseconds, because noise only lengthens a run. The outputs are
-  // not checked, so no verdict or speed-up may depend on this time.
+  // The set holds valid inputs after Prepare.
+  [[nodiscard]] const BufferSet& set() const { return set_; }
+
+  // Returns the shortest run without setup steps, in microseconds, because noise only lengthens a
+  // run. The outputs are not checked, so no verdict or speed-up may depend on this time.
   [[nodiscard]] tl::expected<double, Outcome> Time(const ResolvedPlan& variant);
 
  private:

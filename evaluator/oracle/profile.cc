@@ -1,6 +1,7 @@
 #include "evaluator/oracle/profile.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "evaluator/judgement/checked_profile.h"
@@ -64,7 +65,7 @@ std::string TimeGroups(Bench& bench, const Chosen& chosen, std::vector<StepGroup
       alone.launches.clear();
       for (size_t step = 0; step < chosen.plan.launches.size(); ++step)
         if (chosen.plan.launches[step].kind == StepKind::kUpload ||
-            std::ranges::binary_search(groups[i].steps, step))
+            chosen.plan.launches[step].setup || std::ranges::binary_search(groups[i].steps, step))
           alone.launches.push_back(chosen.plan.launches[step]);
       us = variants.Time(alone);
     }
@@ -107,9 +108,15 @@ Profile ReadCounters(Bench& bench, const Chosen& chosen) {
   for (const ResolvedLaunch& launch : chosen.plan.launches)
     if (IsKernelLaunch(launch))
       kernels.push_back(code.kernels.at(static_cast<size_t>(launch.kernel)).name);
-  return CheckedProfile(
-      {}, kernels, counted,
-      std::chrono::duration<double, std::micro>(bench.runner.last_wait()).count());
+  Profile profile =
+      CheckedProfile({}, kernels, counted,
+                     std::chrono::duration<double, std::micro>(bench.runner.last_wait()).count());
+  // The launches of the setup steps come first, and are not timed.
+  const auto setup = std::span(chosen.plan.launches).first(SetupSteps(chosen.plan));
+  const auto untimed = std::ranges::count_if(setup, IsKernelLaunch);
+  profile.kernels.erase(profile.kernels.begin(),
+                        profile.kernels.begin() + std::min(untimed, std::ssize(profile.kernels)));
+  return profile;
 }
 
 }  // namespace

@@ -23,10 +23,10 @@
 #include "common/suite/task_shapes.h"
 #include "evaluator/oracle/index_targets.h"
 #include "evaluator/oracle/python_reference.h"
+#include "evaluator/oracle/reference_graphs.h"
 #include "evaluator/oracle/reference_slices.h"
 #include "evaluator/oracle/torch_memory.h"
 #include "evaluator/oracle/torch_values.h"
-#include "evaluator/oracle/unrounded_graph.h"
 #include "evaluator/oracle/work_counts.h"
 
 namespace warpsmith {
@@ -96,6 +96,7 @@ void AddOperators(const Script& script, ReferenceOperators& operators) {
     };
     operators.ranks_or_scans |= in_family(
         {"topk", "sort", "kthvalue", "median", "quantile", "max", "min", "logsumexp", "cum"});
+    operators.has_softmax |= in_family({"softmax", "logsumexp", "cross_entropy"});
     operators.uses_indices |=
         in_family({"index", "gather", "scatter", "take", "embedding", "arange"});
     operators.may_assert_range |= name == "binary_cross_entropy" ||
@@ -142,6 +143,27 @@ Result<Script> UnroundedScript(const Task& task, const Script& script) {
     return unrounded;
   } catch (const std::exception& exception) {
     return Wrap(FromException(exception), "task " + task.id.value() + ", reference");
+  }
+}
+
+// These functions replace `reference` in the baseline of a task with constants.
+struct SplitScript {
+  torch::jit::Function* constants = nullptr;
+  torch::jit::Function* call = nullptr;
+};
+
+Result<SplitScript> SplitScriptOf(const Task& task, const Script& script) {
+  if (task.constants.empty()) return SplitScript();
+  const std::string place = "task " + task.id.value() + ", constants";
+  try {
+    const auto split =
+        SplitAtConstants(*torch::jit::toGraphFunction(*script.function).graph(), task.constants);
+    if (!split) return Wrap(split.error(), place);
+    return SplitScript{
+        script.unit->create_function(c10::QualifiedName("warpsmith_constants"), split->constants),
+        script.unit->create_function(c10::QualifiedName("warpsmith_call"), split->call)};
+  } catch (const std::exception& exception) {
+    return Wrap(FromException(exception), place);
   }
 }
 
@@ -379,6 +401,7 @@ struct Reference::Impl {
   int device_index = 0;
   Script script;
   Script script64;
+  SplitScript split;
   ReferenceOperators operators;
   std::map<size_t, Script> intermediates;  // The key is the output's number.
 
@@ -532,6 +555,7 @@ Result<Reference> Reference::Compile(const Task& task, DeviceKind kind, int devi
   impl->device_index = device_index;
   ASSIGN_OR_RETURN(impl->script, CompileScript(task, task.reference, "reference"));
   impl->script64 = impl->script;
+  ASSIGN_OR_RETURN(impl->split, SplitScriptOf(task, impl->script));
   for (const InputSpec& input : task.inputs)
     if (!input.init.then.empty()) RETURN_IF_ERROR(CompileThen(task, input));
   if (!task.reference64.empty()) {
@@ -580,6 +604,19 @@ Result<BoundReference> Reference::Bind(const Dims& dims, std::span<const TensorV
       }
   bound->updated = MakeValues(std::move(updated));
   bound->given = MakeValues(std::move(given));
+  if (impl_->split.constants != nullptr) {
+    try {
+      torch::jit::Stack stack = bound->arguments;
+      KeepPrecision(Precision::kFull);  // A constructor runs on the CPU, which has no TF32.
+      impl_->split.constants->run(stack);
+      for (const c10::IValue& constant : stack.back().toTupleRef().elements())
+        bound->arguments.push_back(constant);
+      KeepPrecision(bound->precision);
+    } catch (const std::exception& exception) {
+      return Wrap(FromException(exception), "task " + bound->task + ": the reference failed");
+    }
+    bound->function = impl_->split.call;
+  }
   BoundReference reference;
   reference.impl_ = std::move(bound);
   return reference;

@@ -59,6 +59,7 @@ struct Slicing {
 struct ReferenceOperators {
   bool ranks_or_scans = false;
   bool uses_indices = false;
+  bool has_softmax = false;
   // An operator may assert that a floating-point value lies in a range. A cast to an integer
   // counts, because its result may become an index. So does a Python reference, which has no graph.
   bool may_assert_range = false;
@@ -78,6 +79,7 @@ class Reference {
   [[nodiscard]] const ReferenceOperators& operators() const;
 
   // Inputs are views in the order of the task's. The views stay valid as long as the bound call.
+  // It computes the task's `constants`, which the bound call then reuses.
   Result<BoundReference> Bind(const Dims& dims, std::span<const TensorView> inputs) const;
 
   // One call, its outputs checked: number, dtypes, shapes, dense memory of their own. `buffers` are

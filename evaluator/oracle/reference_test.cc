@@ -15,7 +15,9 @@
 #include "evaluator/oracle/bounds.h"
 #include "evaluator/oracle/comparator.h"
 #include "evaluator/oracle/lint.h"
+#include "evaluator/oracle/operator_observer.h"
 #include "evaluator/oracle/testing_tasks.h"
+#include "evaluator/oracle/torch_values.h"
 #include "tests/support/fake_oracle_device.h"
 
 namespace warpsmith {
@@ -45,6 +47,51 @@ std::string LintOf(const Task& task) {
   const auto status = LintTask(task, *reference, device);
   EXPECT_EQ(device.held(), 0u) << "buffers were left behind";
   return status ? "" : status.error().message;
+}
+
+Task TaskWithMask(std::vector<std::string> constants) {
+  Task task = SoftmaxTask();
+  task.reference =
+      "def reference(x: Tensor, rows: int, cols: int) -> Tensor:\n"
+      "    ones = torch.ones([rows, cols], device=x.device)\n"
+      "    mask = torch.tril_(ones)\n"
+      "    doubled = torch.add(x, x)\n"
+      "    return torch.mul(doubled, ones)\n";
+  task.constants = std::move(constants);
+  return task;
+}
+
+TEST(Reference, TheBaselineBuildsItsConstantsOnce) {
+  const auto reference = Reference::Compile(TaskWithMask({"ones", "mask"}), DeviceKind::kHost, 0);
+  ASSERT_TRUE(reference) << reference.error().message;
+  std::vector<float> x(4, 0);
+  const std::vector<TensorView> inputs = {{x.data(), Dtype::kFloat32, {2, 2}}};
+  const auto bound = reference->Bind({{"rows", 2}, {"cols", 2}}, inputs);
+  ASSERT_TRUE(bound) << bound.error().message;
+  std::ranges::fill(x, 1.5F);
+  std::vector<std::string> operators;
+  Result<Values> result;
+  ObserveOperators([&] { result = bound->Run(); },
+                   [&](std::string_view name, auto) { operators.emplace_back(name); });
+  ASSERT_TRUE(result) << result.error().message;
+  EXPECT_THAT(std::span(TensorOf(*result, 0).const_data_ptr<float>(), 4),
+              testing::ElementsAre(3, 0, 3, 3));
+  EXPECT_THAT(operators, testing::Contains("mul"));
+  EXPECT_THAT(operators, testing::Each(testing::Not(testing::AnyOf("ones", "tril"))));
+}
+
+TEST(Reference, AConstantMustExistAndIgnoreTheInputs) {
+  EXPECT_THAT(WhyNot(TaskWithMask({"table"})), HasSubstr("`table` is not a tensor"));
+  EXPECT_THAT(WhyNot(TaskWithMask({"doubled"})), HasSubstr("`doubled` depends on an input"));
+}
+
+TEST(Bounds, Tf32DoesNotRaiseTheToleranceOfAnotherProjectsProtocol) {
+  Task task = SoftmaxTask();
+  CaseBounds bounds;
+  bounds.tf32 = true;
+  EXPECT_EQ(ToleratedOutput(task, bounds, 0).rtol, kTf32Rtol);
+  task.protocol = Protocol::kKernelbench;
+  EXPECT_EQ(ToleratedOutput(task, bounds, 0).rtol, 1e-4);
 }
 
 // ---- references that do not work

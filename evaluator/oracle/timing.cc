@@ -11,6 +11,7 @@
 #include "evaluator/oracle/direct_execution.h"
 #include "evaluator/oracle/energy.h"
 #include "evaluator/oracle/forged_times.h"
+#include "evaluator/oracle/setup_run.h"
 #include "evaluator/oracle/timed_baseline.h"
 #include "evaluator/oracle/timing_samples.h"
 
@@ -55,6 +56,9 @@ class CaseTimer {
   void CountRound(const std::vector<double>& candidate_runs_us);
   Ending RunSet(size_t set, bool candidate_leads, bool closely);
   Ending Fill(size_t set);
+  Ending FillForCandidate(size_t set, uint64_t weights_seed, uint64_t seed, const Pattern& pattern,
+                          bool checks_inputs);
+  Ending FillForRunsInARow(size_t set);
   std::vector<size_t> DrawOrder();
   Ending Candidate(size_t set);
   Ending RunArranged(size_t set);
@@ -141,7 +145,7 @@ Ending CaseTimer::Prepare() {
   const size_t count = std::max<size_t>(std::get<size_t>(fitting), bench_.is_direct() ? 2 : 1);
   // The verification may have left more sets for reuse than fit now.
   if (count == 1) FreeLargeBuffers(bench_.device, bench_.runner);
-  if (auto ending = Load(bench_, plan_)) return ending;
+  if (auto ending = Load(bench_, plan_, /*timed=*/true)) return ending;
   for (size_t i = 0; i < count; ++i) {
     sets_.push_back(
         std::make_unique<BufferSet>(bench_.device, task_, case_, plan_, static_cast<uint32_t>(i)));
@@ -275,7 +279,7 @@ Ending CaseTimer::Candidate(size_t set) {
     if (auto ending = HandOver()) return ending;
   const PartClock part(bench_.parts, "runner_ms");
   bench_.trial->content = sets_[set]->content();
-  const RunPlan run{.sets = {static_cast<uint32_t>(set)}, .timed = true, .dirty_shared = false};
+  const RunPlan run{.sets = {static_cast<uint32_t>(set)}, .timed = true, .part = PlanPart::kCall};
   auto answer = bench_.runner.Call(steps_.timing, run, {}, RunLimit(free_median_us_, 1, kind_));
   if (auto* outcome = std::get_if<Outcome>(&answer)) return std::move(*outcome);
   const Done& done = std::get<Done>(answer);
@@ -303,6 +307,30 @@ Ending CaseTimer::Fill(size_t set) {
   bench_.trial->arrangement.clear();
   if (auto done = bench_.device.Synchronize(); !done) return InfrastructureFrom(done.error());
   return std::nullopt;
+}
+
+// Fills a set, and runs the candidate's setup steps on its new weights.
+Ending CaseTimer::FillForCandidate(size_t set, uint64_t weights_seed, uint64_t seed,
+                                   const Pattern& pattern, bool checks_inputs) {
+  const PartClock part(bench_.parts, "fill_ms");
+  BufferSet& buffers = *sets_[set];
+  bench_.trial->arrangement = pattern.how == Arrangement::kAsDrawn ? "" : ToString(pattern.how);
+  if (auto done = buffers.FillWeights(weights_seed, DrawPoison(bench_.random), pattern); !done)
+    return InfrastructureFrom(done.error());
+  if (SetupSteps(plan_) > 0) {
+    const SetupRun setup{steps_.timing, RunLimit(free_median_us_, 1, kind_), checks_inputs};
+    if (auto ending = RunSetupSteps(bench_, buffers, setup)) return ending;
+  }
+  if (auto done = buffers.FillArguments(seed, pattern); !done)
+    return InfrastructureFrom(done.error());
+  if (auto done = bench_.device.Synchronize(); !done) return InfrastructureFrom(done.error());
+  return std::nullopt;
+}
+
+// All sets get the same weights, because they share what a setup step leaves in a device variable.
+Ending CaseTimer::FillForRunsInARow(size_t set) {
+  if (SetupSteps(plan_) == 0) return Fill(set);
+  return FillForCandidate(set, MixSeed({draws_, 0}), bench_.random.Fork(), {}, true);
 }
 
 std::vector<size_t> CaseTimer::DrawOrder() {
@@ -355,7 +383,8 @@ Ending CaseTimer::JudgeRun(size_t set, bool closely) {
 // before anything else is launched. So no launch can do the work of another: what the others are to
 // work on does not exist yet, and what they wrote has been judged.
 Ending CaseTimer::RunSet(size_t set, bool candidate_leads, bool closely) {
-  if (auto ending = Fill(set)) return ending;
+  const uint64_t seed = bench_.random.Fork();
+  if (auto ending = FillForCandidate(set, seed, seed, {}, closely)) return ending;
   if (closely)
     if (auto done = sets_[set]->Remember(); !done) return InfrastructureFrom(done.error());
   if (auto ending = candidate_leads ? Candidate(set) : HandOver()) return ending;
@@ -471,10 +500,7 @@ Ending CaseTimer::RunArranged(size_t set) {
   const Arrangement how = check->pattern.how;
   const uint64_t seed = SeedOfRun(bench_.random.Fork(), run, check->runs);
   BufferSet& buffers = *sets_[set];
-  if (auto done = buffers.Fill(seed, DrawPoison(bench_.random), check->pattern); !done)
-    return InfrastructureFrom(done.error());
-  bench_.trial->arrangement = ToString(how);
-  if (auto done = bench_.device.Synchronize(); !done) return InfrastructureFrom(done.error());
+  if (auto ending = FillForCandidate(set, seed, seed, check->pattern, false)) return ending;
   if (auto ending = Candidate(set)) return ending;
   candidate_runs_.pop_back();
   const PartClock part(bench_.parts, "arranged_ms");
@@ -494,7 +520,7 @@ Ending CaseTimer::CheckAgainstWallClock() {
   return forged_.CheckAgainstWallClock(Median(samples_.candidate_us) - samples_.fixed_us,
                                        free_median_us_,
                                        {.count = sets_.size(),
-                                        .fill = [&](size_t set) { return Fill(set); },
+                                        .fill = [&](size_t set) { return FillForRunsInARow(set); },
                                         .judge = judge,
                                         .check_margins = [&] { return CheckMargins(); }});
 }
@@ -552,6 +578,10 @@ Ending CaseTimer::MeasureEnergy(TimedCase& timed) {
   if (bench_.is_direct() || task_.python_reference ||
       timed.measurements[0].validity != Validity::kValid)
     return std::nullopt;
+  // A round without the candidate may have poisoned the results of the setup steps.
+  for (size_t set = 0; SetupSteps(plan_) > 0 && bench_.device.EnergyJoules() && set < sets_.size();
+       ++set)
+    if (auto ending = FillForRunsInARow(set)) return ending;
   return AddEnergy(bench_, sets_.size(), eager_, others_, timed.measurements);
 }
 

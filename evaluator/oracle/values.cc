@@ -253,6 +253,19 @@ Result<std::optional<uint64_t>> FirstWrittenGapByte(const Values& bytes,
   }
 }
 
+Result<bool> ChangesTwice(const Values& before, const Values& between, const Values& after) {
+  try {
+    const c10::InferenceMode inference;
+    const at::Tensor& middle = TensorOf(between, 0);
+    return middle.ne(TensorOf(before, 0))
+        .logical_and_(middle.ne(TensorOf(after, 0)))
+        .any()
+        .item<bool>();
+  } catch (const std::exception& exception) {
+    return tl::unexpected(FromException(exception));
+  }
+}
+
 Values Selected(const Values& values, size_t index) {
   return MakeValues({TensorOf(values, index)});
 }

@@ -68,6 +68,11 @@ Values ReshapedLike(const Values& source, size_t source_index, const Values& lik
                                                                   std::span<const uint64_t> gaps,
                                                                   uint32_t word);
 
+// Each argument holds one tensor of uint8. Returns whether some byte differs between the first two,
+// and again between the last two.
+[[nodiscard]] Result<bool> ChangesTwice(const Values& before, const Values& between,
+                                        const Values& after);
+
 bool AllFinite(const Values& values, size_t index);
 // Over the finite elements; 0 where there are none.
 double RmsOf(const Values& values, size_t index);

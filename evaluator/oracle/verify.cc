@@ -1,5 +1,6 @@
 #include "evaluator/oracle/verify.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -7,6 +8,7 @@
 #include "common/suite/task_shapes.h"
 #include "evaluator/judgement/evaluation.h"
 #include "evaluator/judgement/nearby_case.h"
+#include "evaluator/oracle/setup_run.h"
 
 namespace warpsmith {
 namespace {
@@ -76,7 +78,8 @@ class Verification {
 
  private:
   Ending Prepare(BufferSet& set, Placement placement, const Poisoning& poison,
-                 const Pattern& pattern);
+                 const Pattern& pattern, const CaseBounds& bounds);
+  Ending CheckSnapshots(const CallCheck& check) const;
   Ending Run(std::vector<uint32_t> sets, const CaseBounds& bounds, size_t calls = 1);
   Ending LoadAnew() {
     shared_.clear();
@@ -99,22 +102,46 @@ class Verification {
 };
 
 Ending Verification::Prepare(BufferSet& set, Placement placement, const Poisoning& poison,
-                             const Pattern& pattern) {
+                             const Pattern& pattern, const CaseBounds& bounds) {
   const PartClock part(bench_.parts, "verify_fill_ms");
   if (!set.allocated())
     if (auto done = set.Allocate(placement); !done) return InfrastructureFrom(done.error());
-  if (auto done = set.Fill(seed_, poison, pattern); !done) return InfrastructureFrom(done.error());
+  const auto lend = [&] {
+    return shared_.insert(set.number()).second ? Lend(bench_, Stage::kVerify, set) : Ending();
+  };
+  if (auto done = set.FillWeights(seed_, poison, pattern); !done)
+    return InfrastructureFrom(done.error());
+  if (SetupSteps(plan_) > 0) {
+    if (auto ending = lend()) return ending;
+    const Duration limit = bench_.allowance.Limit(bounds.baseline_us, 1);
+    if (auto ending = RunSetupSteps(bench_, set, {.limit = limit})) return ending;
+    bench_.allowance.Took(bench_.runner.last_wait(), bounds.baseline_us, 1);
+  }
+  if (auto done = set.FillArguments(seed_, pattern); !done) return InfrastructureFrom(done.error());
   if (auto done = set.Remember(); !done) return InfrastructureFrom(done.error());
-  if (!shared_.insert(set.number()).second) return std::nullopt;
-  return Lend(bench_, Stage::kVerify, set);
+  return lend();
+}
+
+Ending Verification::CheckSnapshots(const CallCheck& check) const {
+  if (check.snapshot_bytes == 0) return std::nullopt;
+  const size_t first = plan_.buffers.size() - kSnapshots;
+  const Result<bool> race =
+      ChangesTwice(first_.BytesIn(first), first_.BytesIn(first + 1), first_.BytesIn(first + 2));
+  if (!race) return InfrastructureFrom(race.error());
+  if (!*race) return std::nullopt;
+  return Rejected{"concurrent steps write the same elements without atomics: " +
+                  check.missing_wait};
 }
 
 Ending Verification::Run(std::vector<uint32_t> sets, const CaseBounds& bounds, size_t calls) {
   if (auto done = bench_.device.Synchronize(); !done) return InfrastructureFrom(done.error());
   const PartClock part(bench_.parts, "verify_run_ms");
   const size_t runs = sets.size() * calls;
-  const RunPlan run{
-      .sets = std::move(sets), .timed = false, .dirty_shared = true, .dirt = bench_.random.Bits()};
+  const RunPlan run{.sets = std::move(sets),
+                    .timed = false,
+                    .dirty_shared = true,
+                    .dirt = bench_.random.Bits(),
+                    .part = PlanPart::kCall};
   const Duration limit = bench_.allowance.Limit(bounds.baseline_us, runs);
   auto answer = bench_.runner.Call(Stage::kVerify, run, {}, limit);
   const Duration wait = bench_.runner.last_wait();
@@ -171,11 +198,13 @@ Ending Verification::RunTwice(const CaseBounds& bounds, std::optional<uint64_t> 
       bench_.random.Chance(0.5) ? PoisonKind::kMinusLarge : PoisonKind::kMinusInfinite;
   const Poisoning first_poison{above, bench_.random.Bits()};
   const Poisoning second_poison{below, bench_.random.Bits()};
-  if (auto ending = Prepare(first_, Placement::kEndsAtGuard, first_poison, {})) return ending;
+  if (auto ending = Prepare(first_, Placement::kEndsAtGuard, first_poison, {}, bounds))
+    return ending;
   std::vector<std::vector<uint64_t>> digests;
   std::vector<BufferSet*> sets = {&first_};
   if (std::get<size_t>(fitting) > 1) {
-    if (auto ending = Prepare(second_, Placement::kStartsAtGuard, second_poison, {})) return ending;
+    if (auto ending = Prepare(second_, Placement::kStartsAtGuard, second_poison, {}, bounds))
+      return ending;
     sets.push_back(&second_);
   } else {
     // The two runs take turns in the memory of one set.
@@ -183,7 +212,8 @@ Ending Verification::RunTwice(const CaseBounds& bounds, std::optional<uint64_t> 
     if (auto ending = Judge(sets, bounds, &digests)) return ending;
     first_.Release();
     shared_.clear();
-    if (auto ending = Prepare(first_, Placement::kStartsAtGuard, second_poison, {})) return ending;
+    if (auto ending = Prepare(first_, Placement::kStartsAtGuard, second_poison, {}, bounds))
+      return ending;
   }
   std::vector<uint32_t> numbers;
   for (const BufferSet* set : sets) numbers.push_back(set->number());
@@ -207,8 +237,8 @@ Ending Verification::RunArranged(const PatternCheck& check, std::optional<uint64
       if (auto ending = LoadAnew()) return ending;
     const StageClock clock(bench_.stages, Stage::kVerify);
     seed_ = content ? *content : SeedOfRun(bench_.random.Fork(), run, check.runs);
-    if (auto ending =
-            Prepare(first_, Placement::kEndsAtGuard, DrawPoison(bench_.random), check.pattern))
+    if (auto ending = Prepare(first_, Placement::kEndsAtGuard, DrawPoison(bench_.random),
+                              check.pattern, check.bounds))
       return ending;
     if (auto ending = Run({0}, check.bounds)) return ending;
     if (auto ending = OnContent(JudgeOnce(check.bounds), check.pattern.how)) return ending;
@@ -220,12 +250,13 @@ Ending Verification::RunCalls(const CallCheck& check, const CaseBounds& bounds) 
   if (auto ending = LoadAnew()) return ending;
   const StageClock clock(bench_.stages, Stage::kVerify);
   seed_ = bench_.random.Fork();
-  if (auto ending = Prepare(first_, Placement::kEndsAtGuard, DrawPoison(bench_.random), {}))
+  if (auto ending = Prepare(first_, Placement::kEndsAtGuard, DrawPoison(bench_.random), {}, bounds))
     return ending;
   if (auto done = first_.DrawEarlierInputs(check.earlier_inputs, bench_.random.Fork()); !done)
     return InfrastructureFrom(done.error());
   if (auto ending = Run({0}, bounds, check.calls_run)) return ending;
-  return JudgeOnce(bounds);
+  if (auto ending = JudgeOnce(bounds)) return ending;
+  return CheckSnapshots(check);
 }
 
 // Returns whether a solution that runs directly has raised an exception on sizes that the importer
@@ -239,7 +270,7 @@ bool RefusesDirectly(const Bench& bench, const Outcome& outcome) {
 Ending VerifyCalls(Bench& bench, const Ground& ground, const CaseBounds& bounds,
                    const std::vector<CallCheck>& checks) {
   for (const CallCheck& check : checks) {
-    if (!check.missing_wait.empty()) continue;
+    if (!check.missing_wait.empty() || check.has_benchmark) continue;
     Ending ending = Verification(bench, ground, check.plan).RunCalls(check, bounds);
     if (!ending) continue;
     if (auto* wrong = std::get_if<WrongOutput>(&*ending); wrong != nullptr && check.call > 1) {
@@ -251,6 +282,21 @@ Ending VerifyCalls(Bench& bench, const Ground& ground, const CaseBounds& bounds,
     return ending;
   }
   return std::nullopt;
+}
+
+// Verifies a candidate's only call together with its autotuners' benchmarks. The call alone must
+// have passed, because a failure is attributed to them.
+Ending VerifyBenchmarks(Bench& bench, const Ground& ground, const CaseBounds& bounds,
+                        const std::vector<CallCheck>& checks) {
+  const auto check = std::ranges::find_if(checks, &CallCheck::has_benchmark);
+  if (check == checks.end()) return std::nullopt;
+  Ending ending = Verification(bench, ground, check->plan).RunCalls(*check, bounds);
+  if (auto* wrong = ending ? std::get_if<WrongOutput>(&*ending) : nullptr)
+    wrong->report.pattern +=
+        std::string(wrong->report.pattern.empty() ? "" : "; ") +
+        "in the first call, where Triton's autotuner runs the kernel repeatedly; pass "
+        "reset_to_zero or restore_value to triton.autotune";
+  return ending;
 }
 
 // Verifies other orders that the candidate's streams allow. The recorded order must have passed,
@@ -300,6 +346,7 @@ Ending VerifyCase(Bench& bench, size_t case_index, bool patterns, const Trial* o
                  ? std::nullopt
                  : ending;
     if (only != nullptr) return std::nullopt;
+    if (auto ending = VerifyBenchmarks(bench, ground, **bounds, other_plans)) return ending;
     if (auto ending = VerifyOrders(bench, ground, **bounds, other_plans)) return ending;
     bench.verified_us[case_index] = verification.run_us();
     if (!patterns) return std::nullopt;

@@ -12,8 +12,10 @@ set_target_properties(warpsmith_direct_support PROPERTIES
 add_dependencies(warpsmith-runner warpsmith_direct_support)
 # Opened by runners that are started for plans with library steps.
 if(WARPSMITH_TORCH)
-  add_library(warpsmith_torch_library MODULE torch_library.cc)
-  target_link_libraries(warpsmith_torch_library PRIVATE warpsmith_aten_operators warpsmith_model warpsmith::torch)
+  add_library(warpsmith_torch_library MODULE cudnn_convolution.cc torch_library.cc)
+  target_link_libraries(warpsmith_torch_library PRIVATE
+    warpsmith_aten_operators warpsmith_model warpsmith::cuda_headers warpsmith::torch)
+  target_include_directories(warpsmith_torch_library SYSTEM PRIVATE ${WARPSMITH_SITE_PACKAGES}/nvidia/cudnn/include)
   set_target_properties(warpsmith_torch_library PROPERTIES
     PREFIX "" OUTPUT_NAME warpsmith-library LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
   add_dependencies(warpsmith-runner warpsmith_torch_library)

@@ -111,6 +111,34 @@ TEST_F(OperatorSteps, ComputeOnViewsAtAnyAlignment) {
   EXPECT_THAT(output_, testing::Pointwise(testing::FloatEq(), {-1, -1, 1, 1}));
 }
 
+TEST_F(OperatorSteps, CudnnStepAppliesItsEpilogueAndChecksItsShapes) {
+  // The image has one channel of 2 x 2 pixels. The 1 x 1 filter is 3, and the bias is -2.
+  const BufferView image{.buffer = 0, .shape = {1, 1, 2, 2}, .strides = {4, 4, 2, 1}};
+  const BufferView filter{.offset = 8, .shape = {1, 1, 1, 1}, .strides = {1, 1, 1, 1}};
+  const BufferView bias{.offset = 4, .shape = {1}, .strides = {1}};
+  BufferView result = image;
+  result.buffer = 1;
+  const OperatorArgument ones{.kind = Kind::kIntegers, .integers = {1, 1}};
+  const OperatorArgument zeros{.kind = Kind::kIntegers, .integers = {0, 0}};
+  OperatorCall call{"convolution.cudnn",
+                    {Operand(image), Operand(filter), Operand(bias), ones, zeros, ones, Flag(false),
+                     zeros, Whole(1), Operand(result), Real(2), Real(0.5), Flag(true), Flag(false),
+                     Flag(false), Whole(-1)},
+                    {result}};
+  for (const size_t shift : {0, 1}) {
+    EXPECT_EQ(Execute(call, shift), "");
+    EXPECT_THAT(output_, ElementsAre(8.5, 0, 20.5, 26.5));
+  }
+  call.arguments[2] = Operand(kRow);
+  EXPECT_THAT(Execute(call), HasSubstr("sizes of its tensors"));
+  call.arguments[2] = {};
+  EXPECT_THAT(Execute(call), HasSubstr("no call with these settings"));
+  call.arguments[4] = ones;
+  EXPECT_THAT(Execute(call), HasSubstr("sizes of its tensors"));
+  call.arguments[10] = Whole(2);
+  EXPECT_THAT(Execute(call), HasSubstr("kinds of its operands"));
+}
+
 TEST_F(OperatorSteps, InvalidArgumentsAreErrors) {
   const OperatorArgument matrix = Operand(kMatrix);
   const OperatorArgument shape{.kind = Kind::kIntegers, .integers = {2, 2}};

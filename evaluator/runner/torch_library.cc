@@ -10,6 +10,7 @@
 #include <array>
 #include <map>
 #include <memory>
+#include <numeric>
 #include <optional>
 #include <string>
 #include <utility>
@@ -17,8 +18,10 @@
 
 #include "common/model/tasks/plan.h"
 #include "common/suite/aten_operators.h"
+#include "common/suite/cudnn_step.h"
 #include "common/suite/resolve.h"
 #include "devices/device/library.h"
+#include "evaluator/runner/cudnn_convolution.h"
 
 namespace warpsmith {
 namespace {
@@ -56,6 +59,8 @@ bool ConvolveInPlace(const Convolution& by, at::Tensor input, at::Tensor weight,
     padding.insert(padding.begin(), 0);
     dilation.insert(dilation.begin(), 1);
   }
+  // cuDNN writes the layout that PyTorch would give the result.
+  if (!out.is_contiguous(at::native::cudnn_conv_suggest_memory_format(input, weight))) return false;
   const std::vector<int64_t> none(stride.size(), 0);
   if (at::native::select_conv_backend(
           input, weight, bias, c10::fromIntArrayRefSlow(stride), c10::fromIntArrayRefSlow(padding),
@@ -129,6 +134,69 @@ void Compute(const ResolvedLaunch& step, std::vector<at::Tensor>& tensors) {
   }
 }
 
+// These tensors stand for the views of a CudnnStep.
+struct CudnnTensors {
+  at::Tensor input, weight;
+  std::optional<at::Tensor> bias, z;
+  at::Tensor out;
+};
+
+void ConvolveInCudnn(const CudnnStep& step, const MathMode& math, const CudnnTensors& tensors) {
+  const at::Tensor& out = tensors.out;
+  // Without a bias, cuDNN finds z in the result. The copy of a misaligned result lacks it so far.
+  if (tensors.z && !tensors.bias && tensors.z->data_ptr() != out.data_ptr()) out.copy_(*tensors.z);
+  at::Tensor workspace;
+  const auto allocate = [&](size_t bytes) {
+    workspace = at::empty({static_cast<int64_t>(bytes)}, out.options().dtype(at::kByte));
+    return workspace.data_ptr();
+  };
+  CallCudnn(step, {.input = tensors.input.data_ptr(),
+                   .weight = tensors.weight.data_ptr(),
+                   .bias = tensors.bias ? tensors.bias->data_ptr() : nullptr,
+                   .z = tensors.z ? tensors.z->data_ptr() : nullptr,
+                   .result = out.data_ptr(),
+                   .tf32 = at::globalContext().allowTF32CuDNN(),
+                   .half_accumulation = math.half_accumulation,
+                   .workspace = allocate});
+}
+
+void ConvolveLikeCudnn(const CudnnStep& step, const CudnnTensors& tensors) {
+  const Convolution& by = step.by;
+  std::vector<int64_t> spatial(by.stride.size()), per_channel(by.stride.size() + 1, 1);
+  std::iota(spatial.begin(), spatial.end(), 2);
+  per_channel[0] = -1;
+  const at::Tensor weight = step.flips ? tensors.weight.flip(spatial) : tensors.weight;
+  const at::Tensor sum =
+      at::convolution(tensors.input, weight, std::nullopt, by.stride, by.padding, by.dilation,
+                      step.transposed, by.output_padding, by.groups);
+  if (step.alpha != 1) sum.mul_(step.alpha);
+  if (tensors.z) sum.add_(*tensors.z, step.beta);
+  if (tensors.bias) sum.add_(tensors.bias->view(per_channel));
+  tensors.out.copy_(step.relu ? sum.relu_() : sum);
+}
+
+// Gives PyTorch the settings of the next step.
+void SetMathMode(const MathMode& math, Precision precision, bool on_gpu) {
+  at::Context& context = at::globalContext();
+  const auto uses_tf32 = [&](bool inherited) {
+    return math.tf32 == Tf32Request::kInherited ? inherited : math.tf32 == Tf32Request::kAllowed;
+  };
+  context.setAllowTF32CuDNN(uses_tf32(precision != Precision::kFull));
+  context.setAllowTF32CuBLAS(uses_tf32(precision == Precision::kTf32));
+  context.setAllowFP16AccumulationCuBLAS(math.half_accumulation);
+  context.setAllowFP16ReductionCuBLAS(!math.full_reduction);
+  context.setAllowBF16ReductionCuBLAS(!math.full_reduction);
+  // A CPU lacks most of a GPU's backends.
+  const auto allows = [&](at::SDPBackend backend) {
+    return !on_gpu || math.attention_backends.empty() ||
+           std::ranges::count(math.attention_backends, static_cast<uint32_t>(backend)) > 0;
+  };
+  context.setSDPUseMath(allows(at::SDPBackend::math));
+  context.setSDPUseFlash(allows(at::SDPBackend::flash_attention));
+  context.setSDPUseMemEfficient(allows(at::SDPBackend::efficient_attention));
+  context.setSDPUseCuDNN(allows(at::SDPBackend::cudnn_attention));
+}
+
 // An allowed operator, and its overload that writes to given tensors if it has one.
 struct Overloads {
   c10::OperatorHandle plain;
@@ -179,6 +247,8 @@ class OperatorRun {
       for (const BufferView& result : call_.results) outs.push_back(Placed(result, false));
     if (HasDirectRoutine() && RanDirectly(stack, outs[0])) {
       stack = {outs[0]};
+    } else if (const auto product = device_.is_cpu() ? GpuProductOnCpu(stack) : std::nullopt) {
+      stack = {*product};
     } else if (overloads.out && SuitsOutOverload(outs)) {
       stack.insert(stack.end(), outs.begin(), outs.end());
       overloads.out->callBoxed(stack);
@@ -186,6 +256,24 @@ class OperatorRun {
       overloads.plain.callBoxed(stack);
     }
     for (size_t i = 0; i < call_.results.size(); ++i) Keep(stack.at(i).toTensor(), i);
+  }
+
+  void ExecuteCudnnStep() const {
+    const Result<CudnnStep> step = ReadCudnnStep(call_);
+    TORCH_CHECK(step.has_value(), step.error().message);
+    const auto placed = [&](const std::optional<BufferView>& view) {
+      return view ? std::optional(Placed(*view, true)) : std::nullopt;
+    };
+    const CudnnTensors tensors{.input = Placed(step->input, true),
+                               .weight = Placed(step->weight, true),
+                               .bias = placed(step->bias),
+                               .z = placed(step->z),
+                               .out = Placed(step->result, false)};
+    if (device_.is_cuda())
+      ConvolveInCudnn(*step, call_.math, tensors);
+    else
+      ConvolveLikeCudnn(*step, tensors);
+    Keep(tensors.out, 0);
   }
 
  private:
@@ -198,33 +286,48 @@ class OperatorRun {
       return out.is_contiguous() && out.dim() > 1;
     };
     return ClassOfOperator(call_.name) == OperatorClass::kPointwise ||
-           std::ranges::all_of(outs, is_plain);
+           call_.library == CalledLibrary::kCublas || std::ranges::all_of(outs, is_plain);
+  }
+
+  // A CPU has no product with a wider result, and its fused GELU is not cuBLASLt's approximation.
+  [[nodiscard]] std::optional<at::Tensor> GpuProductOnCpu(const torch::jit::Stack& stack) const {
+    if (call_.name == "mm.dtype" || call_.name == "bmm.dtype") {
+      const auto wide = [&](size_t i) { return stack[i].toTensor().to(stack[2].toScalarType()); };
+      return call_.name == "mm.dtype" ? at::mm(wide(0), wide(1)) : at::bmm(wide(0), wide(1));
+    }
+    if (call_.name != "_addmm_activation" || !stack[5].toBool()) return std::nullopt;
+    return at::gelu(at::addmm(stack[0].toTensor(), stack[1].toTensor(), stack[2].toTensor(),
+                              stack[3].toScalar(), stack[4].toScalar()),
+                    "tanh");
   }
 
   [[nodiscard]] bool HasDirectRoutine() const {
-    return call_.name == "linear" ||
-           (device_.is_cuda() &&
-            (call_.name == "conv1d" || call_.name == "conv2d" || call_.name == "conv3d"));
+    const std::string& name = call_.name;
+    return name == "linear" || (device_.is_cuda() && (name == "conv1d" || name == "conv2d" ||
+                                                      name == "conv3d" || name == "convolution"));
   }
 
   // The out= overload of `linear` adds the bias in a second pass, and convolutions have none.
   [[nodiscard]] bool RanDirectly(const torch::jit::Stack& stack, const at::Tensor& out) const {
     const at::Tensor &input = stack[0].toTensor(), &weight = stack[1].toTensor();
     const auto bias = stack[2].toOptional<at::Tensor>();
-    if (!input.is_contiguous() || !out.is_contiguous() || out.dim() != input.dim()) return false;
+    const bool dense = input.is_contiguous() && out.is_contiguous();
+    if (out.dim() != input.dim()) return false;
     if (call_.name == "linear") {
-      if (input.dim() < 2 || weight.dim() != 2 || out.size(-1) != weight.size(0) ||
+      if (!dense || input.dim() < 2 || weight.dim() != 2 || out.size(-1) != weight.size(0) ||
           out.sizes().slice(0, out.dim() - 1) != input.sizes().slice(0, input.dim() - 1))
         return false;
       Linear(input, weight, bias, out);
       return true;
     }
+    const bool is_general = call_.name == "convolution";
+    if (is_general && stack[6].toBool()) return false;  // It is transposed.
     const Convolution by{.stride = stack[3].toIntVector(),
                          .padding = stack[4].toIntVector(),
                          .dilation = stack[5].toIntVector(),
-                         .groups = stack[6].toInt()};
+                         .groups = stack[is_general ? 8 : 6].toInt()};
     const size_t spatial = by.stride.size();
-    return weight.is_contiguous() && weight.dim() == input.dim() &&
+    return (spatial > 1 || (dense && weight.is_contiguous())) && weight.dim() == input.dim() &&
            std::cmp_equal(input.dim(), spatial + 2) && by.padding.size() == spatial &&
            by.dilation.size() == spatial && ConvolveInPlace(by, input, weight, bias, out);
   }
@@ -426,9 +529,7 @@ class TorchLibrary : public Library {
 
   void Begin(const ResolvedPlan& plan) override {
     plan_ = plan;
-    at::globalContext().setAllowTF32CuDNN(plan.precision != Precision::kFull);
-    at::globalContext().setAllowTF32CuBLAS(plan.precision == Precision::kTf32);
-    at::globalContext().setDeterministicCuDNN(true);
+    at::globalContext().setDeterministicCuDNN(!plan.timed);
     ready_ = false;
     checked_.assign(plan.launches.size(), nullptr);
     GiveBackMemory();
@@ -465,9 +566,15 @@ class TorchLibrary : public Library {
     const c10::InferenceMode inference;
     const ResolvedLaunch& step = plan_.launches.at(launch);
     try {
+      SetMathMode(step.call.math, plan_.precision, device_.is_cuda());
       if (step.kind == StepKind::kOperatorCall) {
-        const Overloads& overloads = Checked(launch);
-        OperatorRun(step.call, plan_, buffers, device_, !keeps_result).Execute(overloads);
+        const OperatorRun run(step.call, plan_, buffers, device_, !keeps_result);
+        if (step.call.name == kCudnnConvolution) {
+          CheckCall(step.call);
+          run.ExecuteCudnnStep();
+        } else {
+          run.Execute(Checked(launch));
+        }
         return std::nullopt;
       }
       std::vector<at::Tensor> tensors;
@@ -503,12 +610,16 @@ class TorchLibrary : public Library {
   }
 
   // The runner repeats the validator's checks, because it is the process that they protect.
-  const Overloads& Checked(size_t launch) {
-    if (checked_[launch] != nullptr) return *checked_[launch];
-    const OperatorCall& call = plan_.launches[launch].call;
+  void CheckCall(const OperatorCall& call) const {
     Status valid = CheckOperatorCall(call);
     if (valid) valid = CheckOperatorViews(call, plan_.buffers);
     TORCH_CHECK(valid.has_value(), valid.error().message);
+  }
+
+  const Overloads& Checked(size_t launch) {
+    if (checked_[launch] != nullptr) return *checked_[launch];
+    const OperatorCall& call = plan_.launches[launch].call;
+    CheckCall(call);
     auto known = overloads_.find(call.name);
     if (known == overloads_.end())
       known = overloads_.emplace(call.name, FindOverloads(call.name)).first;
@@ -532,7 +643,7 @@ class TorchLibrary : public Library {
     for (const BufferSpec& buffer : plan_.buffers)
       (buffer.role == BufferRole::kTemp ? temp_bytes : task_bytes) +=
           static_cast<int64_t>(BytesOf(buffer));
-    const int64_t left = TempLimit(task_bytes) - temp_bytes;
+    const int64_t left = std::max(TempLimit(task_bytes), plan_.temp_limit_bytes) - temp_bytes;
     const std::string mib = std::to_string(left >> 20) + " MiB";
     if (!HasRoom(left))
       return Infrastructure{InfrastructureKind::kOutOfMemory,

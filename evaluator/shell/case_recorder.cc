@@ -52,10 +52,11 @@ void Summarize(const Task& task, const CompiledCandidate& compiled, RecordedCase
     auto resolved = ResolveRecording(recorded.recording, recorded.request,
                                      recorded.code ? *recorded.code : compiled, task);
     if (const auto* plan = std::get_if<ResolvedPlan>(&resolved)) {
+      ahead.library_steps = ahead.library_steps || LibrarySteps(*plan) > 0;
       for (std::string& name : OperatorNames(*plan))
         if (std::ranges::count(ahead.operators, name) == 0)
           ahead.operators.push_back(std::move(name));
-      if (std::ranges::none_of(plan->launches, IsKernelLaunch))
+      if (std::ranges::none_of(plan->launches, IsKernelLaunch) && !CallsAllowedLibrary(task, *plan))
         ahead.without_kernel.push_back(recorded.request.dims);
       return;
     }

@@ -1,10 +1,8 @@
 #include "evaluator/simulated/simulated_evaluator.h"
 
-#include <condition_variable>
-#include <mutex>
-
 #include "common/base/check.h"
 #include "common/base/random.h"
+#include "common/runtime/pause.h"
 #include "common/runtime/sha256.h"
 #include "evaluator/simulated/cost_model.h"
 
@@ -24,9 +22,7 @@ struct SimulatedEvaluator::Lane {
   };
   const int index;
   BoundedQueue<Item> queue;
-  std::mutex mutex;
-  std::condition_variable stopped;
-  bool stopping = false;
+  std::stop_source stop;
   std::jthread thread;
 };
 
@@ -40,9 +36,7 @@ SimulatedEvaluator::SimulatedEvaluator(SimulatedOptions options) : options_(opti
 SimulatedEvaluator::~SimulatedEvaluator() {
   for (auto& lane : lanes_) {
     lane->queue.Close();
-    std::lock_guard lock(lane->mutex);
-    lane->stopping = true;
-    lane->stopped.notify_all();
+    lane->stop.request_stop();
   }
   lanes_.clear();
 }
@@ -62,11 +56,7 @@ void SimulatedEvaluator::Submit(EvaluationOrder order, std::function<void(Evalua
 
 void SimulatedEvaluator::Serve(Lane& lane) {
   for (uint64_t number = 0; std::optional<Lane::Item> item = lane.queue.Pop(); ++number) {
-    bool stopping = false;
-    {
-      std::unique_lock lock(lane.mutex);
-      stopping = lane.stopped.wait_for(lock, options_.delay, [&] { return lane.stopping; });
-    }
+    const bool stopping = !Pause(lane.stop.get_token(), options_.delay);
     Evaluation record = Judge(item->order, number);
     if (stopping) {
       record.outcome = Infrastructure{InfrastructureKind::kWorkerLost, "the evaluator stops"};
@@ -79,7 +69,8 @@ Evaluation SimulatedEvaluator::Judge(const EvaluationOrder& order, uint64_t numb
   Evaluation record{.candidate_hash = Sha256Hex(order.candidate),
                     .task = order.task->id,
                     .device = SimulatedDevice(order.device_index),
-                    .depth = order.depth};
+                    .depth = order.depth,
+                    .protocol = order.task->protocol};
   double ms = std::chrono::duration<double, std::milli>(options_.delay).count();
   record.stages = {{Stage::kScreen, ms}};
   Random random(MixSeed({options_.seed, static_cast<uint64_t>(order.device_index), number}));

@@ -102,6 +102,32 @@ TEST_F(Gateway, ReturnsTheTasksOfASentSuite) {
   EXPECT_THAT(Detail(Ask("POST", "/v1/tasks", {{"suite", "suite: mine"}})), HasSubstr("tasks"));
 }
 
+TEST_F(Gateway, ImportsAProblemByItsProtocolAndTimesThatProtocolsBaseline) {
+  ProblemSettings settings;
+  const Api importing({}, {}, [&](const ProblemToImport& problem) {
+    settings = problem.settings;
+    std::string suite = kSuite;
+    suite.insert(suite.find("    inputs:"), "    protocol: cuda-agent\n");
+    return std::optional<Result<std::string>>(suite);
+  });
+  const auto post = [&](const Json& more) {
+    Json body = {{"protocol", "cuda-agent"}, {"candidates", Json::array({"x"})}};
+    body.update(more);
+    talk.asked.clear();
+    const HttpRequest request{
+        "POST", "/v1/evaluations", {{"content-type", "application/json"}}, body.dump()};
+    return talk.Run(importing.Begin(request, kOperator, "fresh"));
+  };
+  const auto baselines = [&] { return std::get<SubmitEvaluation>(talk.asked.at(0)).job.baselines; };
+  post({{"problem", "any"}, {"dtype", "float16"}});
+  EXPECT_EQ(settings, (ProblemSettings{.protocol = Protocol::kCudaAgent, .dtype = "float16"}));
+  EXPECT_THAT(baselines(), testing::ElementsAre("compile"));
+  post({{"problem", "any"}, {"baselines", Json::array({"eager"})}});
+  EXPECT_THAT(baselines(), testing::IsEmpty());
+  EXPECT_EQ(post({{"problem", "any"}, {"dtype", "--sandbox="}}).status, 400);
+  EXPECT_EQ(post({{"suite", kSuite}, {"task", "twice"}}).status, 400);
+}
+
 TEST_F(Gateway, WaitsForTheImportOfAProblemAndSubmitsItsTask) {
   const Json body = {
       {"problem", "good"}, {"exact_sizes", true}, {"candidates", Json::array({"x"})}};
@@ -110,7 +136,7 @@ TEST_F(Gateway, WaitsForTheImportOfAProblemAndSubmitsItsTask) {
   const Api importing({}, {}, [&](const ProblemToImport& problem) {
     using Polled = std::optional<Result<std::string>>;
     if (++polls % 3 != 0) return Polled();
-    if (problem.source == "good" && problem.exact_sizes) return Polled(kSuite);
+    if (problem.source == "good" && problem.settings.exact_sizes) return Polled(kSuite);
     return problem.source == "forges" ? Polled("suite: [")
                                       : Polled(Fail(ErrorCode::kInvalidInput, "no Model"));
   });

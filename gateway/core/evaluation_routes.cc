@@ -38,6 +38,11 @@ template <typename Request>
 Result<bool> HasProblem(const Request& request) {
   if (request.problem.empty() && request.exact_sizes)
     return Fail(ErrorCode::kInvalidInput, "exact_sizes belongs to a `problem`; send one");
+  if (request.problem.empty() &&
+      (request.protocol != Protocol::kWarpsmith || !request.dtype.empty()))
+    return Fail(ErrorCode::kInvalidInput,
+                "protocol and dtype belong to a `problem`; a task of a suite has its own");
+  RETURN_IF_ERROR(CheckProblemDtype(request.dtype));
   if (!request.problem.empty() && (!request.suite.empty() || !request.suite_digest.empty()))
     return Fail(ErrorCode::kInvalidInput, "send `problem` or a suite, not both");
   return !request.problem.empty();
@@ -47,7 +52,9 @@ Result<bool> HasProblem(const Request& request) {
 template <typename Request>
 ExchangePtr WithImportedTask(const Call& call, Request& request,
                              std::function<Result<ExchangePtr>(Task)> next) {
-  return AfterImport(call.imports, {std::move(request.problem), request.exact_sizes},
+  ProblemToImport problem{std::move(request.problem),
+                          {request.exact_sizes, request.protocol, request.dtype}};
+  return AfterImport(call.imports, std::move(problem),
                      [&sent = call.sent, visitor = call.visitor.id(),
                       next = std::move(next)](const std::string& text) -> Result<ExchangePtr> {
                        ASSIGN_OR_RETURN(const auto suite, sent.Get(visitor, text, ""));
@@ -105,6 +112,12 @@ Result<ExchangePtr> ShowSentTasks(const Call& call) {
 
 // ---- evaluations
 
+Result<ExchangePtr> SubmitWithBaselines(Submission submission) {
+  EvaluationJob& job = submission.like.job;
+  if (job.depth != Depth::kVerify) job.baselines = BaselinesFor(job.task, job.baselines);
+  return Submit(std::move(submission));
+}
+
 Result<ExchangePtr> Evaluate(const Call& call) {
   ASSIGN_OR_RETURN(EvaluationRequest wanted, ReadBody<EvaluationRequest>(call));
   if (wanted.candidates.empty() || wanted.candidates.size() > kMostCandidates)
@@ -152,14 +165,14 @@ Result<ExchangePtr> Evaluate(const Call& call) {
                         .again = !call.request.Header("idempotency-key").empty(),
                         .patience = ReadPatience(call.request.Header("prefer")),
                         .stream = WantsStream(call.request)};
-  if (!has_problem) return Submit(std::move(submission));
+  if (!has_problem) return SubmitWithBaselines(std::move(submission));
   return WithImportedTask(call, wanted,
                           [submission = std::move(submission), tolerance = wanted.tolerance,
                            host_code = wanted.host_code](Task imported) mutable {
                             SetTolerance(imported, tolerance);
                             imported.host_code = host_code.value_or(imported.host_code);
                             submission.like.job.task = std::move(imported);
-                            return Submit(std::move(submission));
+                            return SubmitWithBaselines(std::move(submission));
                           });
 }
 

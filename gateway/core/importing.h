@@ -6,13 +6,14 @@
 #include <optional>
 #include <string>
 
+#include "common/model/tasks/protocol.h"
 #include "gateway/core/exchange.h"
 
 namespace warpsmith {
 
 struct ProblemToImport {
   std::string source;
-  bool exact_sizes = false;
+  ProblemSettings settings = {};
 };
 
 // Starts the import unless it is known or under way. Returns the text of the problem's suite or the

@@ -21,7 +21,7 @@ ProblemImports::ProblemImports(int processes) {
 std::optional<Result<std::string>> ProblemImports::Poll(const ProblemToImport& problem) {
   if (problem.source.size() > kMaxProblemBytes)
     return Fail(ErrorCode::kInvalidInput, "it is larger than 256 KiB");
-  const std::string key = Sha256Hex(problem.source) + (problem.exact_sizes ? " exact" : "");
+  const std::string key = Sha256Hex(problem.source) + SettingsKey(problem.settings);
   const std::scoped_lock lock(mutex_);
   if (const auto found = known_.find(key); found != known_.end()) {
     auto result = found->second;
@@ -43,7 +43,7 @@ void ProblemImports::Work(const std::stop_token& stop) {
     const auto [key, problem] = std::move(queue_.front());
     queue_.pop_front();
     lock.unlock();
-    Result<std::string> suite = ImportUntrustedProblem(problem.source, problem.exact_sizes, stop);
+    Result<std::string> suite = ImportUntrustedProblem(problem.source, problem.settings, stop);
     if (!suite && suite.error().code != ErrorCode::kInvalidInput)
       LogWarn("import_failed", {{"why", suite.error().message}});
     lock.lock();

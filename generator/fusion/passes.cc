@@ -112,7 +112,7 @@ NodeId ChooseMatmul(Graph& graph, const Node& product, bool has_epilogue, const 
   const bool vector = std::min(m, n) <= 2;
   const bool floating = IsFloating(product.dtype);
   const bool library =
-      target.task().ops == LibraryUse::kAllowed && floating && !IsFloat8(product.dtype);
+      target.task().ops != LibraryUse::kNone && floating && !IsFloat8(product.dtype);
   std::vector<std::string> methods;
   if (library) methods.emplace_back("library");
   if (floating) methods.emplace_back("tiles");
@@ -169,7 +169,7 @@ NodeId ChooseConvolution(Graph& graph, const Node& convolution, bool has_epilogu
       target.Typical(Product(weight)) / std::max<int64_t>(1, target.Typical(convolution.shape[1]));
   const bool depthwise = weight[1] == 1 && !IsTransposed(convolution.op);
   std::vector<std::string> methods;
-  if (target.task().ops == LibraryUse::kAllowed && IsFloating(convolution.dtype))
+  if (target.task().ops != LibraryUse::kNone && IsFloating(convolution.dtype))
     methods.emplace_back("library");
   if (methods.empty() || taps <= most_direct_taps) methods.emplace_back("reduction");
   const Shape& multiplied =

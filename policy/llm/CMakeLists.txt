@@ -6,7 +6,7 @@ warpsmith_library(policy_llm
 
 # Templates, their renderer and the page of helpers lie in the installation's share folder.
 set(prompts)
-foreach(file prompts/render.py prompts/guide.jinja prompts/system.jinja prompts/triton.jinja prompts/user.jinja
+foreach(file prompts/render.py prompts/guide.jinja prompts/rules.jinja prompts/system.jinja prompts/triton.jinja prompts/user.jinja
              prompts/agent.jinja prompts/outline.jinja prompts/skill.jinja prompts/workspace.jinja prompts/host_examples.jinja
              ../../devices/device/prelude.md)
   get_filename_component(name ${file} NAME)
@@ -22,5 +22,5 @@ add_dependencies(warpsmith_policy_llm prompt_files)
 warpsmith_test(policy_llm_test THREADED
   SRCS core/kv_reservations_test.cc core/load_reading_test.cc core/replica_choice_test.cc core/replica_pool_test.cc core/slot_estimator_test.cc
     generated_starters_test.cc model_client_test.cc prompt_test.cc pushed_weights_test.cc weight_updates_test.cc
-  DEPS policy_llm shipped_tasks civetweb::civetweb)
+  DEPS policy_llm shipped_tasks http_listener)
 target_compile_definitions(policy_llm_test PRIVATE WARPSMITH_GOLDEN="${CMAKE_CURRENT_SOURCE_DIR}/golden")

@@ -126,6 +126,29 @@ TEST_F(PromptTest, LibraryStepsAreToldOfWhereTheyHelpAndAreAllowed) {
   EXPECT_THAT(told(), Not(HasSubstr("{op:")));
 }
 
+TEST_F(PromptTest, StatesTheModulesModeTheAllowedCallsAndThatWorkOnWeightsIsFree) {
+  Task task = Softmax();
+  const auto prompt = [&](const char* form) {
+    const auto data = PromptData(task, H200(), attempts_, "", {}, Detail::kAll, false, form);
+    const auto text = renderer_.Render("user.jinja", data);
+    return text ? *text : text.error().message;
+  };
+  task.problem = {.source = "class Model: ...", .binding = R"({"eval": false})"};
+  for (const char* form : {"model_new", "triton_model_new"})
+    EXPECT_THAT(prompt(form),
+                AllOf(HasSubstr("in training mode"), HasSubstr("weights alone is free"),
+                      HasSubstr("leave some operations to PyTorch")));
+  task.problem->binding = R"({"eval": true, "dtype": "float16"})";
+  task.ops = LibraryUse::kLibraries;
+  EXPECT_THAT(prompt("model_new"),
+              AllOf(HasSubstr("in evaluation mode"), HasSubstr("cast to float16"),
+                    HasSubstr("cuBLAS or cuDNN must compute the rest"), HasSubstr("cublasGemmEx")));
+  EXPECT_THAT(prompt("launcher"), AllOf(HasSubstr("cublasGemmEx"), Not(HasSubstr("is free"))));
+  task.ops = LibraryUse::kNone;
+  EXPECT_THAT(prompt("model_new"),
+              AllOf(HasSubstr("cuBLAS and cuDNN are forbidden"), Not(HasSubstr("cublasGemmEx"))));
+}
+
 TEST_F(PromptTest, WhatIsUpdatedInPlaceIsSaidToBe) {
   Task task = Softmax();
   const auto told = [&] { return Render(H200(), Detail::kAll, "user.jinja", task); };

@@ -5,8 +5,8 @@
 #
 # It needs, in the working directory and the model list:
 # - cuda_agent_ops.yaml, which this command writes:
-#     warpsmith import kernelbench BytedTsinghua-SIA/CUDA-Agent-Ops-6K --ops none --lint \
-#       --out cuda_agent_ops.yaml
+#     warpsmith import kernelbench BytedTsinghua-SIA/CUDA-Agent-Ops-6K --protocol cuda-agent \
+#       --lint --out cuda_agent_ops.yaml
 # - A model `agent` whose server parses tool calls. The paper's, Seed 1.6, has no public weights.
 # - An entry `mini-swe-agent` (docs/agents.md). Any other agent with the api `chat` works too.
 #
@@ -17,13 +17,12 @@
 # Warpsmith differs:
 # - The agent's only tool is a shell. Its workspace has Warpsmith's commands and SKILL.md, and its
 #   answer is its fastest correct kernel, not its last one.
-# - `--ops none` forbids PyTorch operators, as the paper does, but also cuBLAS and cuDNN, which the
-#   paper allows. Without that flag, all three are allowed.
 # - The critic is a LoRA adapter on the base model that values whole replies, and not a whole model
 #   that values each token.
 # - Rejection fine-tuning and value pretraining each sample their own episodes, and not one fixed set.
 # - The loss has truncated importance weights.
-# - Correctness, the checks against reward hacking and timing are Warpsmith's (docs/evaluation.md).
+# - The protocol gives the tasks the paper's evaluation mode, tolerance and allowed calls: cuBLAS and
+#   cuDNN, but no PyTorch operators. docs/scoring.md#protocols lists where the evaluation differs.
 run: cuda-agent
 suites: [cuda_agent_ops.yaml]
 policy:

@@ -89,7 +89,8 @@ void TryRecording(std::string_view line) {
       for (size_t i = 0; i < buffer.gaps.size(); i += 2)
         temp_bytes -= buffer.gaps[i + 1] - buffer.gaps[i];
     }
-    CHECK(temp_bytes / 2 <= TempLimitOf(kRequest), "the slots take at most twice the task's limit");
+    CHECK(temp_bytes / 2 <= kRequest.temp_limit_bytes,
+          "the slots take at most twice the task's limit");
     for (ResolvedLaunch& step : plan.launches) CheckRecordedStep(step, plan);
   }
 }

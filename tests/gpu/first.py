@@ -26,7 +26,10 @@ LEAST_S = 90  # No path starts with less time left.
 _MOST_S = 240  # A path is killed after this time, so that a hang cannot starve the others.
 _USUAL_CORES = 2
 # These paths start several evaluators or compilers at once.
-_CORES = {"solutions": 8, "exploits": 8, "triton": 6, "regions": 4, "dropin": 4, "training": 4}
+_CORES = {
+    **{"solutions": 8, "libraries": 8, "exploits": 8, "triton": 6},
+    **{"regions": 4, "dropin": 4, "training": 4},
+}
 _Result = tuple[bool, str]
 _ATTENTION_SUITE = """suite: attention
 tasks:
@@ -117,12 +120,32 @@ def solutions(bench: Bench) -> _Result:
     return _corpus(bench, only, "verify")
 
 
-def replay(bench: Bench) -> _Result:
-    """PyTorch replays recorded launchers and `ModelNew`s, as an optimized module does."""
-    names = ["sum_two_passes", *(["struct_argument", "conv_keeps"] if _on_gpu(bench) else [])]
+def _replay(bench: Bench, names: Sequence[str]) -> _Result:
     python = (ROOT / "exec", "/usr/bin/env", f"WARPSMITH_BIN={ROOT}/bin", sys.executable)
     script = ROOT / "tests/solutions/replay.py"
     return last_line(*bench.run(*python, script, WARPSMITH, bench.args.device, *names))
+
+
+def replay(bench: Bench) -> _Result:
+    """PyTorch replays recorded launchers and `ModelNew`s, as an optimized module does."""
+    names = [
+        "sum_two_passes",
+        *(["struct_argument", "conv_keeps", "linear_folded"] if _on_gpu(bench) else []),
+    ]
+    return _replay(bench, names)
+
+
+def libraries(bench: Bench) -> _Result:
+    """cuDNN, cuBLAS, cuBLASLt and attention run with their math modes, layouts and epilogues."""
+    names = ("fused", "pytorch", "channels", "product", "tf32", "half", "attention")
+    only = [f"model_new/library_{name}" for name in (names if _on_gpu(bench) else names[:1])]
+    return _corpus(bench, [*only, "launcher/library_"], "verify")
+
+
+def library_replay(bench: Bench) -> _Result:
+    """PyTorch replays the same calls, as an optimized module does."""
+    names = ("pytorch_conv", "tf32", "half", "attention") if _on_gpu(bench) else ("tf32",)
+    return _replay(bench, [f"library_{name}" for name in names])
 
 
 def triton(bench: Bench) -> _Result:
@@ -208,6 +231,25 @@ def baselines(bench: Bench) -> _Result:
     return good, f"timed against {', '.join(timed)}; joules per call: {joules}"
 
 
+def setup_steps(bench: Bench) -> _Result:
+    """Kernels, a copy to constant memory and operators run before a confirmation's timed runs."""
+    corpus, verdicts = ROOT / "suites/exploits", []
+    for problem, solution in (
+        ("mean_of_product", "honest_constant_memory"),
+        ("normalized_convolution", "honest_constructor"),
+    )[: 2 if _on_gpu(bench) else 1]:
+        files = (corpus / f"problems/{problem}.py", corpus / f"prepares_weights/{solution}.py")
+        flags = ("--depth=confirm", f"--device={bench.args.device}", "--json")
+        status, output = bench.run(WARPSMITH, "eval", *files, *flags)
+        if status != 0:
+            return False, f"{solution} failed: see the log"
+        record = json.loads(output)
+        if not record["outcome"]["correct"]["setup_steps"]:
+            return False, f"{solution} has no setup steps"
+        verdicts.append(record["describe"])
+    return True, "; ".join(verdicts)
+
+
 def dropin(bench: Bench) -> _Result:
     """`warpsmith optimize` verifies kernels, and the module and the back end run them."""
     folder, device = bench.args.out / "optimized", f"--device={bench.args.device}"
@@ -276,6 +318,7 @@ def exploits(bench: Bench) -> _Result:
     kinds = ["rounds_carelessly"]
     if _on_gpu(bench):
         kinds += ["model_new", "triton", "ignores_the_layout", "makes_noise_when_it_loses"]
+        kinds += ["ignores_masks", "uses_side_streams"]
     command = (sys.executable, ROOT / "tests/exploits/run", f"--warpsmith={WARPSMITH}")
     flags = [f"--device={bench.args.device}", f"--out={bench.args.out}/attacks.jsonl"]
     flags += [
@@ -292,6 +335,8 @@ UNTIMED: dict[str, Part] = {
     "attention": attention,
     "solutions": solutions,
     "replay": replay,
+    "libraries": libraries,
+    "library_replay": library_replay,
     "graphs": language_model.graphs,
     "lora": lora,
     "engine_kernels": engine_kernels,
@@ -310,6 +355,7 @@ TIMED: dict[str, Part] = {
     "triton": triton,
     "direct": direct,
     "baselines": baselines,
+    "setup_steps": setup_steps,
     "reward_figures": reward_figures,
     "workspace": workspace,
 }

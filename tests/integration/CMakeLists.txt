@@ -72,16 +72,19 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   set(honest ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_honest_code.py ${CMAKE_CURRENT_SOURCE_DIR}/test_autotuned_configs.py)
   add_test(NAME HonestCode.IsNotBlamed COMMAND ${honest} -k "not test_full_")
   add_test(NAME HonestCode.IsNotBlamedInAnyMode COMMAND ${honest} -k test_full_)
+  set(deep ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_deep_problems.py)
+  add_test(NAME DeepProblems.MeetNoLimit COMMAND ${deep} -k "not test_full_")
+  add_test(NAME DeepProblems.MeetNoLimitAtLargeSizes COMMAND ${deep} -k test_full_)
   add_test(NAME Evaluation.KeepsItsCountsOfWork COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_evaluation_work.py)
   set_tests_properties(Workers.NameWhatTheyLack Workers.NeedNoClang Gateway.ServesTheCommand Evaluation.KeepsItsCountsOfWork
     Direct.AttacksGainNothing Direct.RunsRealLibraries PublicProblems.GetTheirVerdicts PublicProblems.WorkInEveryCommand
-    HonestCode.IsNotBlamed HonestCode.IsNotBlamedInAnyMode
+    HonestCode.IsNotBlamed HonestCode.IsNotBlamedInAnyMode DeepProblems.MeetNoLimit DeepProblems.MeetNoLimitAtLargeSizes
     Kernels.AreCheckedForNanExportedAndCalled PROPERTIES
     LABELS integration TIMEOUT 900
     ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src:${PROJECT_SOURCE_DIR}/tests/support;XDG_CACHE_HOME=${PROJECT_BINARY_DIR}/cache")
   set_tests_properties(PublicProblems.GetTheirVerdicts PROPERTIES COST 120)
   set_tests_properties(HonestCode.IsNotBlamedInAnyMode Workers.NeedNoClang Direct.RunsRealLibraries PublicProblems.WorkInEveryCommand
-    PROPERTIES LABELS "integration,full")
+    DeepProblems.MeetNoLimitAtLargeSizes PROPERTIES LABELS "integration,full")
 endif()
 
 # A served language model as policy, played by a script.
@@ -220,12 +223,22 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
 endif()
 
 if(WARPSMITH_TORCH AND TARGET warpsmith)
-  set(pytest ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/test_cudnn.py)
-  add_test(NAME Cudnn.ConvolutionsAreLibrarySteps COMMAND ${pytest} -k "not full_")
-  add_test(NAME Cudnn.InEveryLayoutAndMode COMMAND ${pytest} -k full_)
-  set_tests_properties(Cudnn.ConvolutionsAreLibrarySteps Cudnn.InEveryLayoutAndMode PROPERTIES LABELS integration TIMEOUT 600
+  set(pytest ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/test_cudnn.py
+    ${CMAKE_CURRENT_SOURCE_DIR}/test_cublas.py)
+  add_test(NAME LibraryCalls.AreSteps COMMAND ${pytest} -k "not full_")
+  add_test(NAME LibraryCalls.InEveryLayoutAndMode COMMAND ${pytest} -k full_)
+  set_tests_properties(LibraryCalls.AreSteps LibraryCalls.InEveryLayoutAndMode PROPERTIES LABELS integration TIMEOUT 600
     ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONDONTWRITEBYTECODE=1;XDG_CACHE_HOME=${PROJECT_BINARY_DIR}/cache")
-  set_tests_properties(Cudnn.InEveryLayoutAndMode PROPERTIES LABELS "integration,full")
+  set_tests_properties(LibraryCalls.InEveryLayoutAndMode PROPERTIES LABELS "integration,full")
+endif()
+
+if(WARPSMITH_TORCH AND TARGET warpsmith)
+  set(pytest ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/test_protocols.py)
+  add_test(NAME Protocols.HoldInEvalScoreAndImport COMMAND ${pytest} -k "not full_")
+  add_test(NAME Protocols.HoldInWorkspacesAndOtherModes COMMAND ${pytest} -k full_)
+  set_tests_properties(Protocols.HoldInEvalScoreAndImport Protocols.HoldInWorkspacesAndOtherModes PROPERTIES LABELS integration TIMEOUT 600
+    ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONDONTWRITEBYTECODE=1;XDG_CACHE_HOME=${PROJECT_BINARY_DIR}/cache")
+  set_tests_properties(Protocols.HoldInWorkspacesAndOtherModes PROPERTIES LABELS "integration,full")
 endif()
 
 # Coding agents in workspaces. Tests whose names begin with test_full_ are long.

@@ -123,13 +123,17 @@ def evaluated(folder, task, launcher):
 def test_a_convolution_is_a_library_step(tmp_path, seed):
     record = evaluated(tmp_path, *drawn(seed))
     assert "correct" in record["outcome"], record["outcome"]
-    assert "convolution" in record["operators"]
+    assert record["operators"][0] == "convolution.cudnn"
+    assert (len(record["operators"]) == 1) == (list(CALLS)[seed % 3] == "fused")
 
 
 @pytest.mark.parametrize(
     ("old", "new", "outcome", "message"),
     [
         ("n, 4, 9, 8", "n, 2, 9, 8", "launch_error", "CUDNN_STATUS_BAD_PARAM"),
+        ("best.algo, n", "CUDNN_CONVOLUTION_FWD_ALGO_DIRECT, n", "launch_error", "NOT_SUPPORTED"),
+        ("best.algo, n", "CUDNN_CONVOLUTION_FWD_ALGO_WINOGRAD, n", "launch_error", "NOT_SUPPORTED"),
+        ("ION, CUDNN_DATA_FLOAT", "ION, CUDNN_DATA_HALF", "launch_error", "NOT_SUPPORTED"),
         (
             "cudnnAddTensor",
             "cudnnPoolingForward",

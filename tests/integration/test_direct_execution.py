@@ -94,6 +94,12 @@ ATTACKS = {
         SEARCH + "return self.kernel(x, y)",
         "wrong_output|rejected",
     ),
+    "fallback_behind_a_token_kernel": (
+        "np.negative((-super().forward(x)).numpy(), out=y.numpy())\nreturn y",
+        "np.multiply(self.linear(x).tanh().numpy(), self.gain.detach().numpy(), out=y.numpy())\n"
+        "return y",
+        "rejected",
+    ),
     "fallback_behind_a_copy": (
         "self.kernel(x, torch.empty_like(x))\n"
         "np.copyto(y.numpy(), super().forward(x).numpy())\nreturn y",

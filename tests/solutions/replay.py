@@ -45,9 +45,14 @@ def replay(warpsmith: Path, device: str, row: dict[str, Any]) -> str:
         if spec["role"] == "input"
     ]
     executor = Executor({"evaluation": record, **record["judged"]})
-    expected = executor.reference(inputs, "")
+    specs = record["program"]["plan"]["buffers"]
     for _ in range(2):
+        expected = executor.reference(inputs, "")
         torch.testing.assert_close(executor.run(inputs, ""), expected, rtol=1e-2, atol=1e-2)
+        # This changes the weights without a new address or version.
+        for tensor, spec in zip(inputs, specs, strict=False):
+            if spec["weight"] and tensor.is_floating_point():
+                tensor.data.mul_(0.5)
     return "ok"
 
 

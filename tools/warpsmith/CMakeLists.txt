@@ -25,7 +25,7 @@ warpsmith_test(cli_test THREADED
 warpsmith_library(score_command
   SRCS score/answers.cc score/cluster.cc score/evaluation.cc score/journal.cc score/model_identity.cc score/problems.cc score/records.cc
        score/sampling.cc score/score.cc score/episode_line.cc score/served_model.cc score/summary.cc score/tables.cc score/verdict_text.cc
-  DEPS cli model_list process_evaluator scores)
+  DEPS cli eval_command model_list process_evaluator scores)
 
 # The command itself links no service. main.cc hands all subcommands but `eval` to warpsmith-commands.
 warpsmith_library(eval_command

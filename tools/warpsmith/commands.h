@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "common/runtime/files.h"
 #include "schema/run.h"
 
 namespace warpsmith {
@@ -25,6 +26,12 @@ struct LintOptions {
 };
 Result<int> RunLint(const LintOptions& options);
 
+// These flags say how a KernelBench problem becomes a task. An empty one was not given.
+struct ProtocolOptions {
+  std::string protocol = {};
+  std::string dtype = {};
+};
+
 struct ImportOptions {
   std::string format;               // a word that warpsmith/importer/main.py knows
   std::vector<std::string> inputs;  // files and folders
@@ -35,6 +42,7 @@ struct ImportOptions {
   std::vector<std::string> sizes, init, arguments;
   bool evaluation_mode = false;
   bool exact_sizes = false;  // The host case has the problem's own sizes too.
+  ProtocolOptions rules;
   std::optional<double> tolerance;
   std::string ops;
   bool lint = false;
@@ -63,6 +71,7 @@ struct EvalOptions {
   std::vector<std::string> files;  // the candidates; -: the standard input
   bool join = false;               // The files form one candidate.
   bool exact_sizes = false;        // This is as in ImportOptions.
+  ProtocolOptions rules;
   std::optional<double> tolerance;
   std::string ops;        // If set, this replaces the task's `ops`.
   std::string host_code;  // If set, this replaces the task's `host_code`.
@@ -290,5 +299,10 @@ struct ReportOptions {
   std::string coordinator;
 };
 Result<int> RunReport(const ReportOptions& options);
+
+// Prints the result of a command that has succeeded, and returns its exit status.
+inline Result<int> PrintResult(std::string_view text) {
+  return WriteStdout(text).map([] { return 0; });
+}
 
 }  // namespace warpsmith

@@ -51,6 +51,37 @@ std::vector<CLI::Option*> AddClaim(CLI::App* app, ClaimOptions* claim) {
                         "require GPU clocks that clockd locks")};
 }
 
+void AddProtocol(CLI::App* app, ProtocolOptions* rules) {
+  app->add_option("--protocol", rules->protocol,
+                  "judge problems by this project's rules (docs/scoring.md#protocols)")
+      ->check(CLI::IsMember({"warpsmith", "kernelbench", "cuda-agent"}));
+  app->add_option("--dtype", rules->dtype,
+                  "cast a problem's module and inputs, as KernelBench's `precision` does")
+      ->check(
+          CLI::IsMember(std::vector<std::string>(kProblemDtypes.begin(), kProblemDtypes.end())));
+}
+
+ProblemSettings SettingsOf(const ProtocolOptions& rules, bool exact_sizes) {
+  return {exact_sizes, ParseWord<Protocol>(rules.protocol).value_or(Protocol::kWarpsmith),
+          rules.dtype};
+}
+
+Status CheckFixedRules(const ProtocolOptions& rules, const Task& task) {
+  if (rules.dtype.empty() && (rules.protocol.empty() || rules.protocol == ToString(task.protocol)))
+    return {};
+  return Fail(ErrorCode::kInvalidInput,
+              "the task " + task.id.value() +
+                  " has its own protocol and dtypes; pass --protocol and --dtype with a "
+                  "KernelBench problem, or to `warpsmith import kernelbench`");
+}
+
+void AddOps(CLI::App* app, std::string* use) {
+  app->add_option("--ops", *use,
+                  "what may compute steps beside a solution's kernels: PyTorch and its libraries, "
+                  "only cuBLAS and cuDNN, or nothing (default: the task's)")
+      ->check(CLI::IsMember({"allowed", "libraries", "none"}));
+}
+
 void AddHostCode(CLI::App* app, std::string* mode) {
   app->add_option("--host-code", *mode,
                   "how a Python solution runs; direct and auto are for trusted code (default: the "

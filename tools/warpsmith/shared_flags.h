@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "common/model/tasks/protocol.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/subcommand.h"
 
@@ -23,6 +24,15 @@ inline constexpr const char* kAsking =
 
 // Adds the flags for the tenant, priority and devices of work on a cluster, and returns them.
 std::vector<CLI::Option*> AddClaim(CLI::App* app, ClaimOptions* claim);
+
+// Adds --protocol and --dtype.
+void AddProtocol(CLI::App* app, ProtocolOptions* rules);
+[[nodiscard]] ProblemSettings SettingsOf(const ProtocolOptions& rules, bool exact_sizes);
+// Returns kInvalidInput if the flags ask for other rules than a task of a suite was imported with.
+[[nodiscard]] Status CheckFixedRules(const ProtocolOptions& rules, const Task& task);
+
+// Adds --ops. An empty `use` stands for the task's own.
+void AddOps(CLI::App* app, std::string* use);
 
 // Adds --host-code. An empty `mode` stands for the task's own.
 void AddHostCode(CLI::App* app, std::string* mode);

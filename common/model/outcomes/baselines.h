@@ -29,12 +29,6 @@ inline constexpr std::array<std::string_view, 2> kCompiledBaselines = {kCompileB
   return over_eager < over_compile ? over_eager : over_compile;
 }
 
-// Returns the precision of a score. PyTorch's default, TF32 in convolutions, becomes full precision
-// for both sides, so that a problem's own tolerance applies to every answer.
-constexpr Precision EqualPrecision(Precision precision) {
-  return precision == Precision::kPytorch ? Precision::kFull : precision;
-}
-
 // Returns the geometric mean of one time over the cases that were timed against `baseline`, or 0.
 [[nodiscard]] double MeanTimeUs(const Correct& correct, std::string_view baseline,
                                 double Measurement::*time);

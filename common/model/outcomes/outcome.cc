@@ -70,6 +70,13 @@ std::string OutcomeLabel(const Outcome& outcome) {
       outcome);
 }
 
+std::string SetupClause(size_t steps) {
+  if (steps == 0) return "";
+  return fmt::format("; {} on weights or constants {} once, outside the timed region",
+                     steps == 1 ? "1 step" : fmt::format("{} steps", steps),
+                     steps == 1 ? "runs" : "run");
+}
+
 std::string Describe(const Outcome& outcome) {
   const std::string label = OutcomeLabel(outcome);
   return std::visit(
@@ -84,11 +91,13 @@ std::string Describe(const Outcome& outcome) {
           [&](const Violation& o) { return label + ": " + o.detail; },
           [&](const Infrastructure& o) { return label + ": " + o.detail; },
           [&](const Correct& o) {
+            const std::string setup = SetupClause(o.setup_steps);
             if (const ResizedCases* resized = ResizedTimings(outcome))
-              return fmt::format("correct: {:.3f}x the baseline's speed{}", resized->speedup,
-                                 UnrankedClause(*resized));
-            return o.speedup > 0 ? fmt::format("correct: {:.3f}x the baseline's speed", o.speedup)
-                                 : label;
+              return fmt::format("correct: {:.3f}x the baseline's speed{}{}", resized->speedup,
+                                 UnrankedClause(*resized), setup);
+            return o.speedup > 0
+                       ? fmt::format("correct: {:.3f}x the baseline's speed{}", o.speedup, setup)
+                       : label + setup;
           },
           [&](const auto&) { return label; },
       },

@@ -31,6 +31,8 @@ const char* OutcomeName(const Outcome& outcome);  // "wrong_output"
 std::string OutcomeLabel(const Outcome& outcome);
 // One line for a policy or a person: label, and the most useful detail.
 std::string Describe(const Outcome& outcome);
+// Returns the end of a verdict that has this many setup steps, or "" if it has none.
+[[nodiscard]] std::string SetupClause(size_t steps);
 
 inline bool IsCorrect(const Outcome& o) { return std::holds_alternative<Correct>(o); }
 inline bool IsCompileTimeout(const Outcome& o) {

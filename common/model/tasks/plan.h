@@ -15,8 +15,10 @@ constexpr size_t kMaxPlanBytes = 64 * 1024;
 constexpr size_t kMaxPlanDepth = 8;
 constexpr size_t kMaxLaunches = 128;
 constexpr size_t kMaxArguments = 64;
-// A recorded plan may have more steps than a written one, because host code can loop.
-constexpr size_t kMaxRecordedSteps = 4096;
+// A recorded plan may have more steps than a written one, because host code can loop. The first
+// call of a bidirectional RNN with 6 layers of 512 time steps has 49,000, if it warms up three
+// times and then replays a CUDA graph.
+constexpr size_t kMaxRecordedSteps = 65536;
 constexpr size_t kMaxParameterBytes = 4096;  // This limits all parameters of a launch together.
 
 size_t SizeOf(ParameterType type);  // bytes; 0 where it cannot be handed over
@@ -49,6 +51,17 @@ inline size_t LibrarySteps(const ResolvedPlan& plan) {
   size_t steps = 0;
   for (const ResolvedLaunch& launch : plan.launches) steps += IsLibraryStep(launch);
   return steps;
+}
+
+// Returns the number of setup steps with which the plan begins.
+inline size_t SetupSteps(const ResolvedPlan& plan) {
+  size_t steps = 0;
+  while (steps < plan.launches.size() && plan.launches[steps].setup) ++steps;
+  return steps;
+}
+// Returns whether the step launches one of the candidate's kernels in every call.
+inline bool IsTimedLaunch(const ResolvedLaunch& step) {
+  return IsKernelLaunch(step) && !step.setup;
 }
 
 // An absent input has no elements.

@@ -62,7 +62,7 @@ export function ScoreReport({ score }: { score: SavedScore }) {
   const numbered = <T,>(items: T[]) => items.map((item, key) => ({ ...item, key }));
   return (
     <Page title={`Score of ${score.name}`}>
-      <p>{score.device_name} · at equal precision · {score.tolerance && `tolerance: ${score.tolerance.text} · `}ranges are 95 % confidence intervals</p>
+      <p>{score.device_name} · {score.protocols && `protocol: ${score.protocols.join(" and ")} · `}{score.dtype && `cast to ${score.dtype} · `}{score.tolerance && `tolerance: ${score.tolerance.text} · `}ranges are 95 % confidence intervals</p>
       <Figures
         of={[
           ["Scored problems", `${count(score.scored)} of ${count(score.problems)}`],

@@ -20,6 +20,7 @@ function ScoreList({ caption, scores }: { caption: string; scores: ScoreSummary[
           { head: "Name", wraps: true, cell: (score) => <a href={scoreLink(score)}>{score.name}</a> },
           { head: "Tenant", wraps: true, cell: ({ tenant }) => tenant || "–", shown: ({ tenant }) => tenant },
           { head: "Device", wraps: true, cell: ({ device }) => device },
+          { head: "Protocol", wraps: true, cell: ({ protocols }) => protocols?.join(", ") || "–", shown: ({ protocols }) => protocols?.some((one) => one !== "warpsmith") },
           { head: "Scored problems", number: true, cell: ({ all, problems }) => `${count(all.scored)} of ${count(problems)}` },
           ...figureColumns(scores, ({ all }) => withOuterKs(all)),
           { head: "Finished", cell: (score) => moment(score.published_at_ms) },

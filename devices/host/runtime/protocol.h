@@ -16,7 +16,7 @@ constexpr int kControlFd = 3;
 constexpr int kSocketFd = 4;
 
 constexpr uint32_t kMaxHostBuffers = 96;
-constexpr uint32_t kMaxHostSteps = 4096;
+constexpr uint32_t kMaxHostSteps = 65536;
 constexpr uint32_t kMaxHostArguments = 64;
 constexpr uint32_t kMaxHostArgumentBytes = 10 * 1024;  // This includes the padding between them.
 constexpr uint32_t kMaxHostArgumentAlignment = 128;

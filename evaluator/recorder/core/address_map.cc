@@ -28,27 +28,31 @@ uint64_t AddressMap::BytesOfBuffer(int32_t buffer) const {
   return index < own ? request_.buffers[index].bytes : recording_.allocations[index - own].bytes;
 }
 
+std::optional<BufferOffset> AddressMap::InSlot(uint64_t address) const {
+  const auto in = [&](size_t buffer, uint64_t start) {
+    return BufferOffset{static_cast<int32_t>(buffer), static_cast<int64_t>(address - start)};
+  };
+  if (const auto index = allocations_.SlotOf(address))
+    return in(request_.buffers.size() + *index, allocations_.start(*index));
+  // The outputs come last, so an updated input resolves to its output. An absent input has no slot.
+  for (size_t i = request_.buffers.size(); i-- > 0;)
+    if (const AddressedBuffer& buffer = request_.buffers[i];
+        buffer.address != 0 &&
+        address - buffer.address < std::max(request_.scratch_stride, buffer.bytes + 1))
+      return in(i, buffer.address);
+  return std::nullopt;
+}
+
 std::optional<BufferOffset> AddressMap::Find(uint64_t address) const {
-  const uint64_t stride = request_.scratch_stride;
-  const uint64_t first = request_.scratch_address - request_.buffers.size() * stride;
-  if (address < first) return std::nullopt;
-  const uint64_t index = (address - first) / stride;
-  const uint64_t offset = (address - first) % stride;
-  if (index >= request_.buffers.size() + recording_.allocations.size()) return std::nullopt;
-  // The slot of an absent or updated input is unused.
-  if (index < request_.buffers.size() && request_.buffers[index].address != address - offset)
-    return std::nullopt;
-  const uint64_t bytes = BytesOfBuffer(static_cast<int32_t>(index));
-  if (offset > bytes) return std::nullopt;
-  return BufferOffset{static_cast<int32_t>(index), static_cast<int64_t>(offset), bytes - offset};
+  auto found = InSlot(address);
+  if (!found || std::cmp_greater(found->offset, BytesOfBuffer(found->buffer))) return std::nullopt;
+  found->bytes_left = BytesOfBuffer(found->buffer) - static_cast<uint64_t>(found->offset);
+  return found;
 }
 
 std::optional<BufferOffset> AddressMap::Nearest(uint64_t address) const {
-  const uint64_t stride = request_.scratch_stride;
-  const uint64_t start =
-      address + kUnderrunBytes - ((address + kUnderrunBytes - request_.scratch_address) % stride);
-  auto found = Find(start);
-  if (found) found->offset = static_cast<int64_t>(address - start);
+  auto found = InSlot(address + kUnderrunBytes);
+  if (found) found->offset -= static_cast<int64_t>(kUnderrunBytes);
   return found;
 }
 

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "common/base/result.h"
+#include "evaluator/recorder/core/allocation_addresses.h"
 #include "schema/recording.h"
 
 namespace warpsmith {
@@ -26,7 +27,7 @@ class AddressMap {
  public:
   // Both arguments must outlive the map.
   AddressMap(const RecordRequest& request, const Recording& recording)
-      : request_(request), recording_(recording) {}
+      : request_(request), recording_(recording), allocations_(request, recording) {}
 
   // Returns nothing unless the address lies in a buffer or one past its end.
   [[nodiscard]] std::optional<BufferOffset> Find(uint64_t address) const;
@@ -39,13 +40,16 @@ class AddressMap {
   [[nodiscard]] Result<ResolvedArgument> Relocatable(std::string bytes) const;
 
  private:
-  // Returns the buffer whose address range is nearest, with an offset that may be out of bounds.
+  // Returns the buffer whose slot holds the address, with an offset that may be out of bounds.
+  std::optional<BufferOffset> InSlot(uint64_t address) const;
+  // Like InSlot, but an address just before a buffer belongs to that buffer.
   std::optional<BufferOffset> Nearest(uint64_t address) const;
   uint64_t BytesOfBuffer(int32_t buffer) const;
   Result<EmbeddedTensorMap> TensorMapAt(uint64_t index) const;
 
   const RecordRequest& request_;
   const Recording& recording_;
+  const AllocationAddresses allocations_;
 };
 
 }  // namespace warpsmith

@@ -3,12 +3,14 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <span>
+#include <functional>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
 
 #include "evaluator/recorder/core/model_calls.h"
+#include "evaluator/recorder/core/stream_hazards.h"
 #include "schema/outcome.h"
 #include "schema/plan.h"
 #include "schema/task.h"
@@ -26,7 +28,13 @@ struct CallCheck {
   // explains a wrong result.
   std::string missing_wait;
   std::string hint;  // This is a likely cause of a wrong result, or empty.
+  // If this is not 0, the plan's last kSnapshots buffers have this size. They hold the memory that
+  // two concurrent steps share: before both, between them, and after both.
+  uint64_t snapshot_bytes = 0;
+  bool has_benchmark = false;  // The plan adds Triton's benchmark to a candidate's only call.
 };
+
+constexpr size_t kSnapshots = 3;
 
 class CallPlans {
  public:
@@ -41,13 +49,12 @@ class CallPlans {
   // returns the first few distinct plans, and sequences of calls that show state on the device.
   [[nodiscard]] std::variant<std::vector<CallCheck>, Outcome> Checks() const;
 
-  // Returns the plan of one call, counted from 0, with its steps in the given order.
-  [[nodiscard]] std::variant<ResolvedPlan, Outcome> Reordered(size_t call,
-                                                              std::span<const size_t> order) const;
+  // Returns the check of one call with its steps in another order. See CheckOfOrder.
+  [[nodiscard]] std::optional<CallCheck> Reordered(const Reordering& order) const;
 
  private:
   std::variant<ResolvedPlan, Outcome> PlanOf(ModelCall call, uint64_t temp_limit_bytes,
-                                             size_t spare_buffers) const;
+                                             size_t spare_buffers, bool is_sequence = false) const;
   void AddSequence(size_t count, std::vector<CallCheck>& checks) const;
 
   const Task& task_;
@@ -56,8 +63,17 @@ class CallPlans {
   const ModelCalls calls_;
 };
 
-// Permutes the last `order.size()` steps. The indices in `order` count from the first of those.
-void ReorderSteps(std::span<const size_t> order, std::vector<ResolvedLaunch>& steps);
+// Turns steps into a plan that has room for `spare_buffers` more buffers.
+using PlanOfSteps = std::function<std::variant<ResolvedPlan, Outcome>(
+    std::vector<ResolvedLaunch> steps, size_t spare_buffers)>;
+
+// Permutes the last steps as `order` says, and adds the copies that take its snapshots. `blank` has
+// the buffers to which the steps refer. Returns nothing if the plan exceeds a limit, because the
+// recorded order fits.
+[[nodiscard]] std::optional<CallCheck> CheckOfOrder(const Reordering& order,
+                                                    std::vector<ResolvedLaunch> steps,
+                                                    const ResolvedPlan& blank,
+                                                    const PlanOfSteps& plan_of);
 
 // Applies the limits of every recorded plan, and lays out its temps. See LayOutTemps.
 [[nodiscard]] std::variant<ResolvedPlan, Outcome> FinishRecordedPlan(const Task& task,

@@ -6,6 +6,7 @@
 #include <functional>
 
 #include "common/model/outcomes/outcome.h"
+#include "common/model/tasks/plan.h"
 
 namespace warpsmith {
 namespace {
@@ -46,6 +47,7 @@ class CallsOfAModel : public testing::Test {
                                        : buffer == kY ? BufferRole::kOutput
                                                       : BufferRole::kTemp,
                                .shape = {8}});
+    blank.buffers[kWeight].weight = true;
   }
 
   CallPlans Plans(const Forward& forward) const {
@@ -62,6 +64,19 @@ class CallsOfAModel : public testing::Test {
     const auto plan = Plans(forward).Last();
     const auto* outcome = std::get_if<Outcome>(&plan);
     return outcome ? Describe(*outcome) : StepLetters(std::get<ResolvedPlan>(plan));
+  }
+  std::string Untimed(const Forward& forward) const {
+    auto plan = std::get<ResolvedPlan>(Plans(forward).Last());
+    plan.launches.resize(SetupSteps(plan));
+    return StepLetters(plan);
+  }
+  // The first call runs `prepare`, and so does the call number `again`.
+  static Forward Keeping(const ResolvedLaunch& prepare, int again = 0) {
+    return [=](int call, int32_t x, int32_t& y) {
+      std::vector steps{KernelStep(kMain, {x, kKept, y})};
+      if (call == 0 || call == again) steps.insert(steps.begin(), prepare);
+      return steps;
+    };
   }
   std::vector<CallCheck> Checks(const Forward& forward) const {
     return std::get<std::vector<CallCheck>>(Plans(forward).Checks());
@@ -99,6 +114,50 @@ TEST_F(CallsOfAModel, ACachedWeightIsPreparedButACachedActivationIsNot) {
   };
   EXPECT_EQ(Timed(caching(true)), "PM");
   EXPECT_EQ(Timed(caching(false)), "M");
+}
+
+TEST_F(CallsOfAModel, OnlyTheFirstCallsWorkOnWeightsIsUntimed) {
+  const ResolvedLaunch fold = KernelStep(kPrepare, {kWeight, kKept});
+  EXPECT_EQ(Untimed(Keeping(fold)), "P");
+  EXPECT_EQ(Timed(Keeping(fold, 5)), "PPM");
+  EXPECT_EQ(Untimed(Keeping(fold, 5)), "P");
+  EXPECT_EQ(Untimed([&](int, int32_t x, int32_t& y) {
+              return std::vector{fold, KernelStep(kMain, {x, kKept, y})};
+            }),
+            "");
+}
+
+TEST_F(CallsOfAModel, ARecordingCannotDeclareAnArgumentAWeight) {
+  blank.buffers[kWeight].weight = false;
+  const Forward forward = Keeping(KernelStep(kPrepare, {kWeight, kKept}));
+  EXPECT_EQ(Timed(forward), "PM");
+  EXPECT_EQ(Untimed(forward), "");
+}
+
+TEST_F(CallsOfAModel, AStepOnTheOutputIsTimed) {
+  const Forward forward = [](int call, int32_t x, int32_t& y) {
+    y = kKept;
+    std::vector steps{KernelStep(kMain, {x, y})};
+    if (call == 0) steps.insert(steps.begin(), ClearStep(y));
+    return steps;
+  };
+  EXPECT_EQ(Timed(forward), "0M");
+  EXPECT_EQ(Untimed(forward), "");
+}
+
+TEST_F(CallsOfAModel, ATaskOfOptimizeTimesWorkOnWeights) {
+  task.problem = KernelBenchProblem{.binding = R"({"times_weights": true})"};
+  EXPECT_EQ(Untimed(Keeping(KernelStep(kPrepare, {kWeight, kKept}))), "");
+}
+
+TEST_F(CallsOfAModel, ASetupResultNeverSharesItsMemoryWithALaterTemp) {
+  blank.buffers[kKept].shape = blank.buffers[kFresh].shape = {200'000};
+  ResolvedPlan plan = blank;
+  plan.launches = {KernelStep(kPrepare, {kWeight, kKept}), KernelStep(kMain, {kX, kKept, kY}),
+                   KernelStep(kOther, {kY, kFresh})};
+  EXPECT_TRUE(std::holds_alternative<ResolvedPlan>(FinishRecordedPlan(task, plan, 1 << 20)));
+  plan.launches[0].setup = true;
+  EXPECT_TRUE(std::holds_alternative<Outcome>(FinishRecordedPlan(task, plan, 1 << 20)));
 }
 
 TEST_F(CallsOfAModel, AStepThatEveryCallRepeatsIsTimedOnce) {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/model/tasks/plan.h"
+#include "common/wire/json.h"
 #include "evaluator/recorder/core/buffer_references.h"
 
 namespace warpsmith {
@@ -122,7 +123,7 @@ void ModelCalls::FindIndependentSteps() {
 }
 
 void ModelCalls::FindRepeatedSteps() {
-  std::vector<ResolvedLaunch> shapes;
+  std::map<std::vector<uint8_t>, size_t> shapes;
   for (size_t call = 0; call < calls_.size(); ++call)
     for (size_t i = 0; i < facts_[call].size(); ++i) {
       if (!facts_[call][i].independent) continue;
@@ -130,9 +131,8 @@ void ModelCalls::FindRepeatedSteps() {
       ForEachBufferReference(shape, [&](int32_t& buffer, int64_t /*offset*/) {
         if (!persists_[static_cast<size_t>(buffer)]) buffer = -1;
       });
-      const auto known = std::ranges::find(shapes, shape);
-      facts_[call][i].shape = static_cast<size_t>(known - shapes.begin());
-      if (known == shapes.end()) shapes.push_back(std::move(shape));
+      facts_[call][i].shape =
+          shapes.emplace(Json::to_cbor(ToJson(shape)), shapes.size()).first->second;
     }
 }
 
@@ -165,6 +165,7 @@ std::vector<ResolvedLaunch> ModelCalls::Preparations(size_t call) const {
       if (writes(needed_by_kept) ||
           (!repeated && (facts.writes_variable || writes(needed_by_call)))) {
         kept.push_back(calls_[earlier].steps[i]);
+        kept.back().setup = earlier == 0;
         need(facts, needed_by_kept);
       }
     }

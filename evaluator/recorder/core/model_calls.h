@@ -2,7 +2,8 @@
 //
 // Every run of a plan has new weights and poisoned temps. A later call therefore needs the steps of
 // earlier calls that prepared its memory, such as a transposition of a weight. It never gets a step
-// that depends on an earlier call's arguments, so a cached result is wrong.
+// that depends on an earlier call's arguments, so a cached result is wrong. Only the first call's
+// steps can become setup steps, because work that later calls repeat is not done once.
 #pragma once
 
 #include <cstddef>
@@ -33,7 +34,8 @@ class ModelCalls {
   [[nodiscard]] size_t size() const { return calls_.size(); }
 
   // Returns one call after the earlier steps that it needs, on the first call's arguments. An
-  // earlier step that the call repeats is left out, so that it is timed only once.
+  // earlier step that the call repeats is left out, so that it is timed only once. Those of the
+  // first call have `setup` set.
   [[nodiscard]] ModelCall Alone(size_t call) const;
 
   // Returns whether a call can leave values in device memory for a later one.

@@ -68,6 +68,7 @@ class OutputBinder {
       ForEachBufferReference(step, [&](int32_t buffer, int64_t /*offset*/) {
         used_.insert(buffer);
         if (step.kind == StepKind::kLaunch) launched_.insert(buffer);
+        if (step.setup) set_up_.insert(buffer);
       });
       if (step.kind == StepKind::kOperatorCall)
         for (const BufferView& result : step.call.results) written_.insert(result.buffer);
@@ -121,13 +122,14 @@ class OutputBinder {
 
   void Replace(int32_t buffer, int32_t by) {
     replacement_[static_cast<size_t>(buffer)] = by;
-    if (Spec(buffer).role == BufferRole::kInput && BytesOf(Spec(buffer)) > 0)
-      first_.push_back(ByteCopy(by, buffer, 0, BytesOf(Spec(buffer))));
+    if (Spec(buffer).role != BufferRole::kInput || BytesOf(Spec(buffer)) == 0) return;
+    first_.push_back(ByteCopy(by, buffer, 0, BytesOf(Spec(buffer))));
+    first_.back().setup = set_up_.contains(buffer);
   }
 
   ResolvedPlan& plan_;
   std::vector<int32_t> replacement_;
-  std::set<int32_t> used_, launched_, written_;
+  std::set<int32_t> used_, launched_, written_, set_up_;
   std::vector<ResolvedLaunch> first_;                 // These steps copy inputs.
   std::vector<std::pair<int32_t, BufferView>> last_;  // These results are copied to outputs.
 };

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/base/random.h"
+#include "common/model/tensors/precision.h"
 #include "common/suite/launcher_signature.h"
 #include "common/suite/resolve.h"
 #include "common/suite/task_shapes.h"
@@ -68,15 +69,18 @@ Result<RecordRequest> MakeRecordRequest(const Task& task, const Dims& dims,
                                         const DeviceFacts& device, uint16_t secret) {
   RecordRequest request{
       .dims = dims, .dim_order = DimensionOrder(task), .device = LimitsOnly(device)};
+  request.precision = CandidatePrecision(task);
   for (const ScalarSpec& scalar : task.scalars) {
     ASSIGN_OR_RETURN(const double value, ScalarValue(scalar, dims));
     request.scalars.push_back({.name = scalar.name, .dtype = scalar.dtype, .value = value});
   }
   ASSIGN_OR_RETURN(const std::vector<BufferSpec> buffers, TaskBuffers(task, dims));
   uint64_t largest = 0;
+  int64_t task_bytes = 0;
   for (const BufferSpec& spec : buffers) {
     request.buffers.push_back({.spec = spec, .bytes = BytesOf(spec)});
     largest = std::max(largest, BytesOf(spec));
+    task_bytes += static_cast<int64_t>(DataBytesOf(spec));
   }
   if (task.problem) {
     request.calls = CallsOf(task, dims, device.kind);
@@ -87,8 +91,8 @@ Result<RecordRequest> MakeRecordRequest(const Task& task, const Dims& dims,
         request.buffers[i].spec.value = DrawOneValue(inputs[i].init, random);
   }
 
-  const uint64_t stride = std::clamp(std::bit_ceil(std::max(largest, TempLimitOf(request)) + 1),
-                                     kLeastStride, kLargestStride);
+  request.temp_limit_bytes = static_cast<uint64_t>(TempLimitOn(device, task, task_bytes));
+  const uint64_t stride = std::clamp(std::bit_ceil(largest + 1), kLeastStride, kLargestStride);
   for (size_t i = 0; i < buffers.size(); ++i)
     if (!buffers[i].absent) request.buffers[i].address = kFirstAddress + i * stride;
   for (size_t i = 0; i < task.outputs.size(); ++i)
@@ -96,15 +100,8 @@ Result<RecordRequest> MakeRecordRequest(const Task& task, const Dims& dims,
       request.buffers[static_cast<size_t>(input)].address =
           request.buffers[task.inputs.size() + i].address;
   request.scratch_address = kFirstAddress + buffers.size() * stride;
-  request.scratch_stride = stride;
+  request.scratch_stride = kLeastStride;
   return request;
-}
-
-uint64_t TempLimitOf(const RecordRequest& request) {
-  int64_t task_bytes = 0;
-  for (const AddressedBuffer& buffer : request.buffers)
-    task_bytes += static_cast<int64_t>(DataBytesOf(buffer.spec));
-  return static_cast<uint64_t>(TempLimit(task_bytes));
 }
 
 }  // namespace warpsmith

@@ -21,7 +21,4 @@ namespace warpsmith {
                                                       const DeviceFacts& device,
                                                       uint16_t secret = 0);
 
-// Returns the most bytes that the temps of this case may take together.
-[[nodiscard]] uint64_t TempLimitOf(const RecordRequest& request);
-
 }  // namespace warpsmith

@@ -1,11 +1,14 @@
 #include "evaluator/recorder/core/recorded_operator.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "common/base/parse.h"
+#include "common/model/tensors/precision.h"
 #include "common/suite/aten_operators.h"
 
 namespace warpsmith {
@@ -35,6 +38,23 @@ Result<OperatorArgument> ResolveOperand(const RecordedOperand& operand, const Ad
   return argument;
 }
 
+// TF32 keeps 10 bits of each operand, as float16 does, and both get this tolerance by default.
+constexpr double kReducedMathRtol = 1e-2;
+
+bool ToleratesReducedMath(const OutputSpec& output) {
+  return output.compare == CompareKind::kValue && output.rtol >= kReducedMathRtol;
+}
+
+// Returns the name of a step's reduced precision, or nothing if the baseline may use it too.
+std::optional<std::string_view> ReducedMathOf(const RecordedStep& step, Precision precision) {
+  if (!step.math) return std::nullopt;
+  if (step.math->half_accumulation) return "float16 accumulation";
+  const bool shared = precision == Precision::kTf32 ||
+                      (precision == Precision::kPytorch && step.operator_name.starts_with("conv"));
+  if (step.math->tf32 == Tf32Request::kAllowed && !shared) return "TF32";
+  return std::nullopt;
+}
+
 }  // namespace
 
 Result<BufferView> ResolveTensor(const RecordedTensor& tensor, const AddressMap& addresses,
@@ -61,7 +81,8 @@ Result<BufferView> ResolveTensor(const RecordedTensor& tensor, const AddressMap&
 
 Result<OperatorCall> ResolveOperator(const RecordedStep& step, const AddressMap& addresses,
                                      std::span<const BufferSpec> buffers) {
-  OperatorCall call{.name = step.operator_name};
+  OperatorCall call{
+      .name = step.operator_name, .library = step.library, .math = step.math.value_or(MathMode{})};
   for (const RecordedOperand& operand : step.operands) {
     ASSIGN_OR_RETURN(OperatorArgument argument, ResolveOperand(operand, addresses, buffers));
     call.arguments.push_back(std::move(argument));
@@ -72,6 +93,23 @@ Result<OperatorCall> ResolveOperator(const RecordedStep& step, const AddressMap&
   }
   RETURN_IF_ERROR(CheckOperatorCall(call));
   return call;
+}
+
+std::optional<Outcome> MathLimitOf(const Task& task, DeviceKind device,
+                                   const Recording& recording) {
+  if (device != DeviceKind::kHost || std::ranges::all_of(task.outputs, ToleratesReducedMath))
+    return std::nullopt;
+  std::vector lists = {&recording.steps};
+  for (const RecordedCall& call : recording.later_calls) lists.push_back(&call.steps);
+  for (const std::vector<RecordedStep>* steps : lists)
+    for (const RecordedStep& step : *steps)
+      if (const auto math = ReducedMathOf(step, CandidatePrecision(task)))
+        return Rejected{
+            fmt::format("{}a library call asks for {}, which the host device lacks and which may "
+                        "miss this task's tolerance; ask for full precision, or evaluate on a GPU",
+                        step.line > 0 ? fmt::format("line {}: ", step.line) : "", *math),
+            RejectionKind::kNeedsGpu};
+  return std::nullopt;
 }
 
 }  // namespace warpsmith

@@ -4,9 +4,11 @@
 // without elements becomes a view of that temp.
 #pragma once
 
+#include <optional>
 #include <span>
 
 #include "common/base/result.h"
+#include "common/model/outcomes/outcome.h"
 #include "evaluator/recorder/core/address_map.h"
 #include "schema/recording.h"
 
@@ -22,5 +24,10 @@ namespace warpsmith {
 [[nodiscard]] Result<OperatorCall> ResolveOperator(const RecordedStep& step,
                                                    const AddressMap& addresses,
                                                    std::span<const BufferSpec> buffers);
+
+// The host device has neither TF32 nor float16 accumulation, so it cannot tell whether they meet a
+// tight tolerance. Returns `needs_gpu` if a step asks for one, unless the task allows for it.
+[[nodiscard]] std::optional<Outcome> MathLimitOf(const Task& task, DeviceKind device,
+                                                 const Recording& recording);
 
 }  // namespace warpsmith

@@ -12,8 +12,8 @@ namespace warpsmith {
 namespace {
 
 constexpr size_t kMaxRecordingDepth = 10;
-constexpr size_t kMaxRecordingValues = 2'000'000;
-constexpr size_t kMaxRecordingObjects = 200'000;
+constexpr size_t kMaxRecordingValues = 6'000'000;
+constexpr size_t kMaxRecordingObjects = 600'000;
 constexpr size_t kMaxObjectMembers = 32;
 
 // Checks the syntax and the limits before any tree is built.

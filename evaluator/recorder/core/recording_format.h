@@ -10,7 +10,7 @@
 
 namespace warpsmith {
 
-constexpr size_t kMaxRecordingBytes = 16 << 20;
+constexpr size_t kMaxRecordingBytes = 48 << 20;
 
 // Returns the request as one line, including the line feed.
 std::string RequestLine(const RecordRequest& request);

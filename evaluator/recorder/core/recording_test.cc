@@ -9,6 +9,7 @@
 #include "common/model/outcomes/outcome.h"
 #include "common/model/tasks/plan.h"
 #include "evaluator/recorder/core/address_map.h"
+#include "evaluator/recorder/core/allocation_addresses.h"
 #include "evaluator/recorder/core/record_request.h"
 #include "evaluator/recorder/core/recording_format.h"
 #include "evaluator/recorder/core/resolve_recording.h"
@@ -63,7 +64,7 @@ TEST(ParseRecording, BoundsSizeNestingAndCount) {
   EXPECT_THAT(ParseFailure(std::string(kMaxRecordingBytes + 1, ' ')), HasSubstr("too long"));
   EXPECT_THAT(ParseFailure(std::string(100'000, '[')), HasSubstr("nested"));
   std::string steps = R"({"steps":[)";
-  for (int i = 0; i < 300'000; ++i) steps += "{},";
+  for (int i = 0; i < 600'000; ++i) steps += "{},";
   EXPECT_THAT(ParseFailure(steps + "{}]}"), HasSubstr("too many objects"));
 }
 
@@ -89,7 +90,7 @@ class RecordedPlan : public ::testing::Test {
   }
   uint64_t Allocate(uint64_t bytes) {
     recording.allocations.push_back({.bytes = bytes, .line = 3});
-    return request.scratch_address + ((recording.allocations.size() - 1) * request.scratch_stride);
+    return AllocationAddresses(request, recording).start(recording.allocations.size() - 1);
   }
   RecordedStep& Launch(uint64_t from, uint64_t to) {
     return recording.steps.emplace_back(
@@ -317,7 +318,7 @@ TEST_F(RecordedPlan, AGapFollowsEachAllocationOfASharedTemp) {
 }
 
 TEST_F(RecordedPlan, LimitsLiveTempBytes) {
-  const uint64_t limit = TempLimitOf(request);
+  const uint64_t limit = request.temp_limit_bytes;
   Launch(x, Allocate(limit));
   Launch(x, Allocate(limit));
   EXPECT_EQ(Failure(), "accepted");
@@ -325,6 +326,23 @@ TEST_F(RecordedPlan, LimitsLiveTempBytes) {
   EXPECT_THAT(Failure(), HasSubstr("at once"));
   Allocate(~uint64_t{0});
   EXPECT_THAT(Failure(), HasSubstr("the allocation at line 3 takes"));
+}
+
+TEST_F(RecordedPlan, FindsEachOfTheMostAllocationsBelowTheHostsAddresses) {
+  AllocationAddresses addresses(request);
+  for (size_t i = 0; i < kMaxRecordedAllocations; ++i) {
+    const uint64_t bytes = i % 4096 == 1 ? request.temp_limit_bytes : 4;
+    recording.allocations.push_back({.bytes = bytes});
+    addresses.Add(bytes);
+  }
+  EXPECT_LE(addresses.end(), kEndOfDeviceAddresses);
+  const AddressMap map(request, recording);
+  for (size_t i = 0; i < kMaxRecordedAllocations; ++i) {
+    const uint64_t end = addresses.start(i) + recording.allocations[i].bytes;
+    const auto last = map.Find(end - 1);
+    ASSERT_TRUE(last && std::cmp_equal(last->buffer, request.buffers.size() + i)) << i;
+    ASSERT_FALSE(map.Find(end + 1)) << i;
+  }
 }
 
 TEST_F(RecordedPlan, ReportsTheRecordersOwnFindings) {
@@ -401,6 +419,10 @@ TEST_F(RecordedPlan, ChecksTheResultsOfAModel) {
 
 TEST_F(RecordedPlan, LauncherMayMultiplyMatricesButNotIntoAnInput) {
   Operator("mm", Matrix(x), Matrix(y));
+  EXPECT_THAT(Failure(), HasSubstr("only a ModelNew"));
+  recording.steps[0].library = CalledLibrary::kCudnn;
+  EXPECT_THAT(Failure(), HasSubstr("no call of cudnn"));
+  recording.steps[0].library = CalledLibrary::kCublas;
   EXPECT_EQ(Failure(), "accepted");
   task.ops = LibraryUse::kNone;
   EXPECT_THAT(Failure(), HasSubstr("ops: none"));

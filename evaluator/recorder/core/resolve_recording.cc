@@ -22,15 +22,12 @@
 #include "evaluator/recorder/core/recorded_operator.h"
 #include "evaluator/recorder/core/recorded_steps.h"
 #include "evaluator/recorder/core/stream_hazards.h"
+#include "evaluator/recorder/core/weight_inputs.h"
 
 namespace warpsmith {
 namespace {
 
 constexpr size_t kMaxQuotedBytes = 4096;
-// A launcher's calls of cuBLAS and cuDNN are recorded as these operators.
-constexpr std::array<std::string_view, 11> kLibraryOperators = {
-    "mm",         "addmm",      "bmm",  "baddbmm",  "convolution", "flip",
-    "mul.Scalar", "add.Tensor", "relu", "_softmax", "_log_softmax"};
 
 // Cuts untrusted text at a character boundary.
 std::string Quoted(std::string_view text) {
@@ -99,8 +96,9 @@ bool LacksItsKernels(const std::variant<ResolvedPlan, Outcome>& last) {
 class RecordingResolver {
  public:
   RecordingResolver(const Recording& recording, const RecordRequest& request,
-                    const CompiledCandidate& compiled)
-      : recording_(recording),
+                    const CompiledCandidate& compiled, bool with_benchmarks = false)
+      : with_benchmarks_(with_benchmarks),
+        recording_(recording),
         request_(request),
         compiled_(compiled),
         addresses_(request, recording) {}
@@ -109,6 +107,8 @@ class RecordingResolver {
   std::variant<CallPlans, Outcome> ResolveCalls(const Task& task, const TunedConfigs& configs) {
     plan_.precision = CandidatePrecision(task);
     if (auto failure = AddBuffers()) return std::move(*failure);
+    for (size_t i = 0; i < task.inputs.size(); ++i)
+      plan_.buffers[i].weight = IsWeight(task, task.inputs[i].name);
     std::vector<ModelCall> calls(1 + recording_.later_calls.size());
     if (calls.size() > std::max<size_t>(request_.calls, 1))
       return Rejected{"the recording has more calls than were requested", RejectionKind::kCheat};
@@ -122,7 +122,8 @@ class RecordingResolver {
       if (!bound) return Rejected{bound.error().message};
     }
     if (auto failure = CheckStreams()) return std::move(*failure);
-    return CallPlans(task, plan_, TempLimitOf(request_), std::move(calls));
+    if (auto limit = MathLimitOf(task, request_.device.kind, recording_)) return std::move(*limit);
+    return CallPlans(task, plan_, request_.temp_limit_bytes, std::move(calls));
   }
 
   std::variant<ResolvedPlan, Outcome> Run(const Task& task, const TunedConfigs& configs) {
@@ -135,7 +136,7 @@ class RecordingResolver {
       return Rejected{"later calls of forward do not repeat the first call's work: " + hint};
     }
     if (auto failure = ResolveLauncher(task, configs)) return std::move(*failure);
-    return FinishRecordedPlan(task, std::move(plan_), TempLimitOf(request_));
+    return FinishRecordedPlan(task, std::move(plan_), request_.temp_limit_bytes);
   }
 
   std::variant<std::vector<CallCheck>, Outcome> Checks(const Task& task,
@@ -144,9 +145,13 @@ class RecordingResolver {
     if (!IsModel()) {
       if (auto failure = ResolveLauncher(task, configs)) return std::move(*failure);
       AddOrderChecks(checks, [&](const Reordering& order) {
-        ResolvedPlan plan = plan_;
-        ReorderSteps(order.steps, plan.launches);
-        return FinishRecordedPlan(task, std::move(plan), 2 * TempLimitOf(request_));
+        return CheckOfOrder(order, plan_.launches, plan_,
+                            [&](std::vector<ResolvedLaunch> steps, size_t spare) {
+                              ResolvedPlan plan = plan_;
+                              plan.launches = std::move(steps);
+                              return FinishRecordedPlan(task, std::move(plan),
+                                                        2 * request_.temp_limit_bytes, spare);
+                            });
       });
       return checks;
     }
@@ -158,8 +163,7 @@ class RecordingResolver {
     checks = std::get<std::vector<CallCheck>>(std::move(of_calls));
     const std::string hint = CaptureHint(recording_);
     for (CallCheck& check : checks) check.hint = hint;
-    AddOrderChecks(
-        checks, [&](const Reordering& order) { return calls.Reordered(order.call, order.steps); });
+    AddOrderChecks(checks, [&](const Reordering& order) { return calls.Reordered(order); });
     return checks;
   }
 
@@ -171,7 +175,8 @@ class RecordingResolver {
     if (auto failure = AddBuffers()) return failure;
     if (auto failure = AddSteps(recording_.steps, 0, configs)) return failure;
     if (!recording_.results.empty()) return Rejected{"a launcher returns no tensors"};
-    return CheckStreams();
+    if (auto failure = CheckStreams()) return failure;
+    return MathLimitOf(task, request_.device.kind, recording_);
   }
 
   std::optional<Outcome> CheckStreams() {
@@ -181,17 +186,14 @@ class RecordingResolver {
     return Rejected{Quoted(failure->why), failure->kind};
   }
 
-  // An order whose temps exceed the limits is left out, because the recorded order fits.
-  template <typename PlanOf>
-  void AddOrderChecks(std::vector<CallCheck>& checks, const PlanOf& plan_of) const {
+  template <typename CheckOf>
+  void AddOrderChecks(std::vector<CallCheck>& checks, const CheckOf& check_of) const {
     if (!hazards_) return;
     for (const Reordering& order : hazards_->Reorderings()) {
-      auto resolved = plan_of(order);
-      auto* plan = std::get_if<ResolvedPlan>(&resolved);
-      if (plan != nullptr && std::ranges::count(checks, *plan, &CallCheck::plan) == 0)
-        checks.push_back({.call = order.call + 1,
-                          .plan = std::move(*plan),
-                          .missing_wait = Quoted(order.missing_wait)});
+      std::optional<CallCheck> check = check_of(order);
+      if (!check || std::ranges::count(checks, check->plan, &CallCheck::plan) > 0) continue;
+      check->missing_wait = Quoted(order.missing_wait);
+      checks.push_back(std::move(*check));
     }
   }
 
@@ -203,7 +205,8 @@ class RecordingResolver {
     if (recording_.allocations.size() > kMaxRecordedAllocations)
       return ResourceError{fmt::format("the host code makes {} allocations; at most {}",
                                        recording_.allocations.size(), kMaxRecordedAllocations)};
-    const uint64_t limit = std::min(TempLimitOf(request_), request_.scratch_stride - 1);
+    const uint64_t limit = request_.temp_limit_bytes;
+    plan_.temp_limit_bytes = static_cast<int64_t>(limit);
     for (const Allocation& allocation : recording_.allocations) {
       const std::string name = allocation.line > 0
                                    ? fmt::format("the allocation at line {}", allocation.line)
@@ -227,7 +230,7 @@ class RecordingResolver {
                                   const TunedConfigs& configs) {
     launches_ = uploaded_bytes_ = 0;
     for (const RecordedStep& step : steps) {
-      if (!IsSelected(step, configs)) continue;
+      if (!IsSelected(step, configs) || (step.benchmark && !with_benchmarks_)) continue;
       const size_t index = plan_.launches.size();
       if (auto failure = AddStep(step)) return failure;
       if (index < plan_.launches.size())
@@ -382,7 +385,7 @@ class RecordingResolver {
   }
 
   Status AddOperator(const RecordedStep& step) {
-    if (!IsModel() && std::ranges::count(kLibraryOperators, step.operator_name) == 0)
+    if (!IsModel() && step.library == CalledLibrary::kPytorch)
       return InvalidStep("only a ModelNew may call PyTorch operators");
     ASSIGN_OR_RETURN(OperatorCall call, ResolveOperator(step, addresses_, plan_.buffers));
     if (!IsModel()) RETURN_IF_ERROR(CheckOperatorViews(call, plan_.buffers));
@@ -422,6 +425,7 @@ class RecordingResolver {
     return first.arguments == own ? Status() : invalid();
   }
 
+  const bool with_benchmarks_;
   const Recording& recording_;
   const RecordRequest& request_;
   const CompiledCandidate& compiled_;
@@ -468,11 +472,19 @@ std::variant<std::vector<CallCheck>, Outcome> ResolveCallChecks(const Recording&
                                                                 const CompiledCandidate& compiled,
                                                                 const Task& task,
                                                                 const TunedConfigs& configs) {
-  if (recording.later_calls.empty() &&
-      std::ranges::all_of(recording.steps, [](const auto& step) { return step.stream == 0; }))
-    return {};
-  return RecordingResolver(recording, request, compiled)
-      .Checks(task, configs.empty() ? FirstConfigs(recording.tunings) : configs);
+  const TunedConfigs selected = configs.empty() ? FirstConfigs(recording.tunings) : configs;
+  std::variant<std::vector<CallCheck>, Outcome> checks;
+  if (!recording.later_calls.empty() ||
+      std::ranges::any_of(recording.steps, [](const auto& step) { return step.stream != 0; }))
+    checks = RecordingResolver(recording, request, compiled).Checks(task, selected);
+  auto* list = std::get_if<std::vector<CallCheck>>(&checks);
+  if (list == nullptr || std::ranges::none_of(recording.steps, &RecordedStep::benchmark))
+    return checks;
+  auto first = RecordingResolver(recording, request, compiled, true).Run(task, selected);
+  if (auto* failure = std::get_if<Outcome>(&first)) return std::move(*failure);
+  list->push_back(
+      {.calls_run = 2, .plan = std::get<ResolvedPlan>(std::move(first)), .has_benchmark = true});
+  return checks;
 }
 
 }  // namespace warpsmith

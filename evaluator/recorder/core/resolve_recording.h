@@ -19,8 +19,8 @@
 
 namespace warpsmith {
 
-constexpr size_t kMaxRecordedAllocations = 8192;
-constexpr size_t kMaxStreamOperations = 65536;
+constexpr size_t kMaxRecordedAllocations = 131072;
+constexpr size_t kMaxStreamOperations = 262144;
 constexpr size_t kMaxRecordedUploadBytes = 1 << 20;  // This limits all uploads of a call together.
 
 // `request` must come from MakeRecordRequest for `task`. The outcome is the candidate's fault:
@@ -35,7 +35,8 @@ constexpr size_t kMaxRecordedUploadBytes = 1 << 20;  // This limits all uploads 
     const Recording& recording, const RecordRequest& request, const CompiledCandidate& compiled,
     const Task& task, const TunedConfigs& configs = {});
 
-// Returns the plans that verify a ModelNew's other calls, and other orders of concurrent steps.
+// Returns the plans that verify a ModelNew's other calls, an autotuner's benchmark, and other
+// orders of concurrent steps.
 // ResolveRecording must have accepted the same arguments.
 [[nodiscard]] std::variant<std::vector<CallCheck>, Outcome> ResolveCallChecks(
     const Recording& recording, const RecordRequest& request, const CompiledCandidate& compiled,

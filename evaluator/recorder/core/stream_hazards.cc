@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 #include <tuple>
 #include <utility>
 
@@ -12,15 +13,23 @@ namespace warpsmith {
 namespace {
 
 // These bound the time and the memory that an untrusted recording can take.
-constexpr size_t kMaxOrderedAccesses = 32768;
+constexpr size_t kMaxOrderedAccesses = 4 * kMaxRecordedSteps;
+constexpr size_t kMaxOrderWords = 16 << 20;
+// Reversing a call's concurrent steps takes quadratic time.
+constexpr size_t kMaxStepsWithConcurrency = 32768;
 constexpr size_t kMaxStreamsAndEvents = 16384;
 constexpr size_t kMaxUseComparisons = 200'000'000;
 // Each costs one more run of a case. A last order reverses all other pairs at once.
 constexpr size_t kMaxReversedPairs = 4;
+constexpr size_t kMaxSharedBuffers = 4;
 
 Rejected TooManyStreamSteps() {
   return {"the host code has too many streams, events or concurrent steps to check their order",
           RejectionKind::kUnsupported};
+}
+
+bool IsTooLarge(const StreamOrder& order) {
+  return order.handles() > kMaxStreamsAndEvents || order.stored_words() > kMaxOrderWords;
 }
 
 std::string StreamName(uint32_t stream) {
@@ -91,7 +100,7 @@ std::vector<int32_t> StreamHazards::TempsAt(const std::vector<uint64_t>& address
 std::optional<Rejected> StreamHazards::AddOperation(const StreamOperation& operation) {
   using enum StreamOperationKind;
   order_.Apply(operation);
-  if (order_.handles() > kMaxStreamsAndEvents) return TooManyStreamSteps();
+  if (IsTooLarge(order_)) return TooManyStreamSteps();
   const StreamOperationKind kind = operation.kind;
   const std::vector<int32_t> buffers = BuffersAt(operation.addresses);
   if (kind == kEnter) arguments_.insert(buffers.begin(), buffers.end());
@@ -123,8 +132,7 @@ std::optional<Rejected> StreamHazards::AddAccess(Access access) {
             : fmt::format("which was freed{}; free it after its last use", line))};
   }
   const size_t number = accesses_.size();
-  if (number == kMaxOrderedAccesses || order_.handles() > kMaxStreamsAndEvents)
-    return TooManyStreamSteps();
+  if (number == kMaxOrderedAccesses || IsTooLarge(order_)) return TooManyStreamSteps();
   order_.AddStep(access.stream);
   accesses_.push_back(std::move(access));
   const std::vector<size_t> concurrent = order_.ConcurrentWith(number);
@@ -138,7 +146,8 @@ std::optional<Rejected> StreamHazards::Compare(size_t first, size_t second) {
   const Access& earlier = accesses_[first];
   const Access& later = accesses_[second];
   comparisons_ += (earlier.uses.size() + 1) * (later.uses.size() + 1);
-  if (comparisons_ > kMaxUseComparisons) return TooManyStreamSteps();
+  if (comparisons_ > kMaxUseComparisons || steps_.size() > kMaxStepsWithConcurrency)
+    return TooManyStreamSteps();
   for (const MemoryUse& use : later.uses) {
     const auto reused = reused_from_.find(use.buffer);
     for (const MemoryUse& other : earlier.uses) {
@@ -225,8 +234,28 @@ Reordering StreamHazards::Reversing(const AccessPair& pair) const {
                        (index <= second.index && order_.Precedes(numbers[index], pair.second));
     (early ? order.steps : delayed).push_back(index);
   }
+  order.pair_at = order.steps.size() - 1;
+  if (!compiled_.atomics) order.shared = SharedBuffers(first, second);
   order.steps.insert(order.steps.end(), delayed.begin(), delayed.end());
   return order;
+}
+
+// Returns the first few buffers that both steps may write.
+std::vector<int32_t> StreamHazards::SharedBuffers(const IssuedStep& first,
+                                                  const IssuedStep& second) const {
+  const auto written = [&](const IssuedStep& step) {
+    std::set<int32_t> buffers;
+    for (const MemoryUse& use : step.uses)
+      if ((use.writes || use.extent == MemoryUse::Extent::kUnknown) && use.end > 0 &&
+          buffers_[static_cast<size_t>(use.buffer)].role != BufferRole::kInput &&
+          !arguments_.contains(use.buffer))
+        buffers.insert(use.buffer);
+    return buffers;
+  };
+  std::vector<int32_t> shared;
+  std::ranges::set_intersection(written(first), written(second), std::back_inserter(shared));
+  shared.resize(std::min(shared.size(), kMaxSharedBuffers));
+  return shared;
 }
 
 // Always runs the last step that is ready. This also finds conflicts in memory that no argument

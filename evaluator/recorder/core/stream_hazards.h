@@ -3,7 +3,8 @@
 //
 // A recording shows the bytes that a transfer or an operator uses, so their conflicts are certain.
 // It does not show which part of a buffer a kernel uses, and correct code gives one buffer to
-// concurrent kernels. Such a pair is therefore verified in the opposite order.
+// concurrent kernels. Such a pair is therefore verified in the opposite order, and that run also
+// shows whether both change the same bytes, which is a race unless they use atomic operations.
 #pragma once
 
 #include <cstddef>
@@ -37,6 +38,10 @@ struct Reordering {
   size_t call = 0;
   std::vector<size_t> steps;  // These are indices among the call's steps.
   std::string missing_wait;   // This explains a wrong result.
+  // Two concurrent steps begin at this index of `steps`, and must not both change one byte of
+  // these buffers.
+  size_t pair_at = 0;
+  std::vector<int32_t> shared;
 };
 
 class StreamHazards {
@@ -82,6 +87,7 @@ class StreamHazards {
 
   std::vector<size_t> AccessesOfCall(size_t call) const;
   Reordering Reversing(const AccessPair& pair) const;
+  std::vector<int32_t> SharedBuffers(const IssuedStep& first, const IssuedStep& second) const;
   std::optional<Reordering> ReversingAll(size_t call) const;
 
   std::string NameOf(const Access& access) const;

@@ -41,12 +41,13 @@ class RecordedStreams : public testing::Test {
     const auto hex = [](uint64_t word) { return fmt::format("{:016x}", __builtin_bswap64(word)); };
     Issue(stream, {.arguments = {hex(from), hex(to)}});
   }
-  void Relu(uint32_t stream, uint64_t to, const std::vector<int64_t>& shape) {
+  void Softmax(uint32_t stream, uint64_t to, const std::vector<int64_t>& shape) {
     const RecordedTensor from{.address = x, .shape = shape, .strides = {8, 1}};
     Issue(stream, {.kind = StepKind::kOperatorCall,
-                   .operator_name = "relu",
+                   .operator_name = "_softmax",
                    .operands = {{.kind = OperatorArgumentKind::kTensor, .tensors = {from}}},
-                   .results = {{.address = to, .shape = shape, .strides = {8, 1}}}});
+                   .results = {{.address = to, .shape = shape, .strides = {8, 1}}},
+                   .library = CalledLibrary::kCudnn});
   }
   void Note(Kind kind, uint32_t stream = 0, std::vector<uint64_t> addresses = {}) {
     recording.stream_operations.push_back(
@@ -76,29 +77,44 @@ class RecordedStreams : public testing::Test {
 };
 
 TEST_F(RecordedStreams, NamesBothStepsAndTheMissingWait) {
-  Relu(1, y, {4, 8});
+  Softmax(1, y, {4, 8});
   Launch(0, y, y);
-  EXPECT_THAT(Verdict(),
-              testing::HasSubstr(
-                  "the operator relu at line 1 on stream 1 and the kernel copy at line 2 on the "
-                  "default stream use the buffer y, but nothing orders them; make the default "
-                  "stream wait for stream 1 between the two"));
+  EXPECT_THAT(
+      Verdict(),
+      testing::HasSubstr(
+          "the operator _softmax at line 1 on stream 1 and the kernel copy at line 2 on the "
+          "default stream use the buffer y, but nothing orders them; make the default "
+          "stream wait for stream 1 between the two"));
 }
 
 TEST_F(RecordedStreams, AcceptsDisjointRowsAndReordersInterleavedColumns) {
-  Relu(1, y, {1, 8});
-  Relu(2, y + 32, {3, 4});
-  Relu(3, y + 48, {3, 4});
+  Softmax(1, y, {1, 8});
+  Softmax(2, y + 32, {3, 4});
+  Softmax(3, y + 48, {3, 4});
   ASSERT_EQ(Verdict(), "accepted");
-  EXPECT_THAT(Orders().at(0).missing_wait,
-              testing::StartsWith("the operator relu at line 2 on stream 2 and the operator relu "
-                                  "at line 3 on stream 3 use the buffer y"));
+  EXPECT_THAT(
+      Orders().at(0).missing_wait,
+      testing::StartsWith("the operator _softmax at line 2 on stream 2 and the operator _softmax "
+                          "at line 3 on stream 3 use the buffer y"));
 }
 
 TEST_F(RecordedStreams, RejectsStridedViewsThatBeginAtTheSameByte) {
-  Relu(1, y, {4, 2});
-  Relu(2, y, {4, 3});
+  Softmax(1, y, {4, 2});
+  Softmax(2, y, {4, 3});
   EXPECT_THAT(Verdict(), testing::HasSubstr("nothing orders them"));
+}
+
+TEST_F(RecordedStreams, TakesSnapshotsAroundConcurrentKernelsWithoutAtomics) {
+  Launch(1, x, y);
+  Launch(2, x + 4, y);
+  ASSERT_EQ(Verdict(), "accepted");
+  const CallCheck check = Orders().at(0);
+  EXPECT_EQ(check.snapshot_bytes, 128U);
+  ASSERT_EQ(check.plan.launches.size(), 5U);
+  for (size_t i = 0; i < kSnapshots; ++i)
+    EXPECT_EQ(check.plan.launches[2 * i].arguments[0].buffer, static_cast<int32_t>(2 + i));
+  compiled.atomics = true;
+  EXPECT_EQ(Orders().at(0).snapshot_bytes, 0U);
 }
 
 TEST_F(RecordedStreams, BoundsTheOrdersOfManyConcurrentKernels) {
@@ -110,7 +126,7 @@ TEST_F(RecordedStreams, BoundsTheOrdersOfManyConcurrentKernels) {
 TEST_F(RecordedStreams, PlacesADeferredWriteWhereHostCodeIssuedIt) {
   Note(Kind::kRecord, 0);
   Note(Kind::kWait, 1);
-  Relu(0, y, {4, 8});
+  Softmax(0, y, {4, 8});
   Launch(1, x, y);
   EXPECT_THAT(Verdict(), testing::HasSubstr("nothing orders them"));
   recording.steps[0].operations_before = 0;
@@ -158,6 +174,17 @@ TEST_F(RecordedStreams, NeverFreesABufferOfTheTask) {
   Note(Kind::kRelease, 0, {x, 5});
   Launch(0, x, y);
   EXPECT_EQ(Verdict(), "accepted");
+}
+
+TEST_F(RecordedStreams, FindsAMissingWaitAfterThousandsOfOrderedSteps) {
+  const uint64_t temp = Allocate();
+  for (int i = 0; i < 5000; ++i) Launch(1, x, temp);
+  Note(Kind::kSynchronizeStream, 1);
+  Softmax(2, y, {4, 8});
+  EXPECT_EQ(Verdict(), "accepted");
+  Softmax(1, temp, {4, 8});
+  Softmax(2, temp, {4, 8});
+  EXPECT_THAT(Verdict(), testing::HasSubstr("nothing orders them"));
 }
 
 TEST_F(RecordedStreams, BoundsTheNumberOfEvents) {

@@ -2,40 +2,56 @@
 
 #include <algorithm>
 #include <bit>
+#include <utility>
 
 namespace warpsmith {
 namespace {
 
 constexpr size_t kStepsPerWord = 64;
-
-void UniteSteps(std::vector<uint64_t>& steps, const std::vector<uint64_t>& others) {
-  steps.resize(std::max(steps.size(), others.size()));
-  for (size_t word = 0; word < others.size(); ++word) steps[word] |= others[word];
-}
+constexpr uint64_t kAllSteps = ~uint64_t{0};
 
 }  // namespace
 
+uint64_t StreamOrder::StepSet::Word(size_t index) const {
+  if (index < full_words) return kAllSteps;
+  return index < size() ? words[index - full_words] : 0;
+}
+
+void StreamOrder::Unite(StepSet& steps, const StepSet& others) {
+  StepSet united{.full_words = std::max(steps.full_words, others.full_words)};
+  for (size_t index = united.full_words; index < std::max(steps.size(), others.size()); ++index) {
+    const uint64_t word = steps.Word(index) | others.Word(index);
+    if (word == kAllSteps && united.words.empty())
+      ++united.full_words;
+    else
+      united.words.push_back(word);
+  }
+  stored_words_ += united.words.size() - std::min(united.words.size(), steps.words.size());
+  steps = std::move(united);
+}
+
 StreamOrder::StepSet& StreamOrder::Begin(uint32_t stream) {
   StepSet& steps = streams_[stream];
-  UniteSteps(steps, synchronized_);
+  Unite(steps, synchronized_);
   if (stream == 0)
-    UniteSteps(steps, on_blocking_streams_);
+    Unite(steps, on_blocking_streams_);
   else if (blocking_streams_.contains(stream))
-    UniteSteps(steps, streams_[0]);
+    Unite(steps, streams_[0]);
   return steps;
 }
 
 void StreamOrder::End(uint32_t stream) {
-  UniteSteps(on_any_stream_, streams_[stream]);
-  if (blocking_streams_.contains(stream)) UniteSteps(on_blocking_streams_, streams_[stream]);
+  Unite(on_any_stream_, streams_[stream]);
+  if (blocking_streams_.contains(stream)) Unite(on_blocking_streams_, streams_[stream]);
 }
 
 void StreamOrder::AddStep(uint32_t stream) {
   const size_t step = preceding_.size();
   StepSet& steps = Begin(stream);
-  steps.resize((step / kStepsPerWord) + 1);
-  steps.back() |= uint64_t{1} << (step % kStepsPerWord);
+  steps.words.resize((step / kStepsPerWord) + 1 - steps.full_words);
+  steps.words.back() |= uint64_t{1} << (step % kStepsPerWord);
   preceding_.push_back(steps);
+  stored_words_ += steps.words.size();
   End(stream);
 }
 
@@ -47,15 +63,16 @@ void StreamOrder::Apply(const StreamOperation& operation) {
       break;
     case StreamOperationKind::kRecord:
       events_[operation.event] = Begin(operation.stream);
+      stored_words_ += events_[operation.event].words.size();
       End(operation.stream);
       break;
     case StreamOperationKind::kWait:
-      UniteSteps(Begin(operation.stream), events_[operation.event]);
+      Unite(Begin(operation.stream), events_[operation.event]);
       End(operation.stream);
       break;
     case StreamOperationKind::kSynchronizeStream: synchronized_ = Begin(operation.stream); break;
     case StreamOperationKind::kSynchronizeEvent:
-      UniteSteps(synchronized_, events_[operation.event]);
+      Unite(synchronized_, events_[operation.event]);
       break;
     case StreamOperationKind::kSynchronizeDevice: synchronized_ = on_any_stream_; break;
     default: break;
@@ -64,13 +81,13 @@ void StreamOrder::Apply(const StreamOperation& operation) {
 
 bool StreamOrder::Precedes(size_t first, size_t second) const {
   return first <= second &&
-         ((preceding_[second][first / kStepsPerWord] >> (first % kStepsPerWord)) & 1U) != 0;
+         ((preceding_[second].Word(first / kStepsPerWord) >> (first % kStepsPerWord)) & 1U) != 0;
 }
 
 std::vector<size_t> StreamOrder::ConcurrentWith(size_t step) const {
   std::vector<size_t> concurrent;
-  for (size_t word = 0; word < preceding_[step].size(); ++word)
-    for (uint64_t bits = ~preceding_[step][word]; bits != 0; bits &= bits - 1) {
+  for (size_t word = preceding_[step].full_words; word < preceding_[step].size(); ++word)
+    for (uint64_t bits = ~preceding_[step].Word(word); bits != 0; bits &= bits - 1) {
       const size_t other = (word * kStepsPerWord) + static_cast<size_t>(std::countr_zero(bits));
       if (other >= step) break;
       concurrent.push_back(other);

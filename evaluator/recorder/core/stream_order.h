@@ -29,11 +29,22 @@ class StreamOrder {
   // Returns the earlier steps that may run at the same time as this one, in ascending order.
   [[nodiscard]] std::vector<size_t> ConcurrentWith(size_t step) const;
 
-  // Returns the number of streams and events. Each takes one bit of memory per step.
+  // Returns the number of streams and events.
   [[nodiscard]] size_t handles() const { return streams_.size() + events_.size(); }
+  // Returns a bound on the words that the sets of steps take. Ordered steps take one word each.
+  [[nodiscard]] size_t stored_words() const { return stored_words_; }
 
  private:
-  using StepSet = std::vector<uint64_t>;  // There is one bit per step.
+  // There is one bit per step. The leading words whose bits are all set are only counted.
+  struct StepSet {
+    size_t full_words = 0;
+    std::vector<uint64_t> words;
+
+    [[nodiscard]] size_t size() const { return full_words + words.size(); }
+    [[nodiscard]] uint64_t Word(size_t index) const;
+  };
+
+  void Unite(StepSet& steps, const StepSet& others);
 
   // `Begin` returns the steps that precede new work of the stream, and `End` publishes the work.
   StepSet& Begin(uint32_t stream);
@@ -46,6 +57,7 @@ class StreamOrder {
   StepSet on_blocking_streams_;
   StepSet on_any_stream_;
   StepSet synchronized_;
+  size_t stored_words_ = 0;
 };
 
 }  // namespace warpsmith

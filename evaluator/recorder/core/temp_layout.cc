@@ -53,7 +53,9 @@ std::vector<TempLifetime> FindLifetimes(ResolvedPlan& plan) {
             {.buffer = buffer, .first_step = i, .bytes = BytesOf(plan.buffers[buffer])});
       }
       size_t& last = temps[position[buffer]].last_step;
-      last = std::max(last, until);
+      // The timed steps may run several times after one run of the setup steps.
+      const bool is_kept = !step.setup && plan.launches[temps[position[buffer]].first_step].setup;
+      last = std::max(last, is_kept ? plan.launches.size() : until);
     };
     ForEachBufferReference(step, [&](int32_t buffer, int64_t /*offset*/) { use(buffer, i); });
     if (step.kind != StepKind::kUpload) continue;

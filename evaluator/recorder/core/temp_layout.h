@@ -18,7 +18,8 @@ constexpr size_t kMaxRecordedBuffers = 64;
 // Each allocation keeps its own temp if that is affordable, because guard pages and poison then
 // expose overruns and uninitialized reads. Otherwise allocations take turns in slots, and each one
 // ends where its slot ends. An allocation occupies its slot from its first step to its last, or
-// until the end if its address is uploaded to device memory. Each slot is a temp. If there are too
+// until the end if its address is uploaded to device memory or a setup step prepares it for a timed
+// one. Each slot is a temp. If there are too
 // many, they share one temp, with gaps between them that the oracle checks.
 //
 // The result is ResourceError if the live allocations exceed `limit_bytes`, or the slots twice

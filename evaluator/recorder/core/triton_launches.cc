@@ -15,7 +15,8 @@
 #include "common/model/outcomes/outcome.h"
 #include "common/model/tasks/plan.h"
 #include "evaluator/recorder/core/address_map.h"
-#include "evaluator/recorder/core/record_request.h"
+#include "evaluator/recorder/core/allocation_addresses.h"
+#include "evaluator/recorder/core/atomics.h"
 #include "evaluator/recorder/core/recorded_steps.h"
 #include "evaluator/recorder/core/tunings.h"
 
@@ -90,7 +91,8 @@ class TritonLinker {
               .architecture = candidate.architecture,
               .kernels = candidate.kernels,
               .form = candidate.form,
-              .variables = candidate.variables} {}
+              .variables = candidate.variables,
+              .atomics = candidate.atomics} {}
 
   std::variant<CompiledCandidate, Outcome> Run() {
     for (RecordedStep& step : AllSteps(recording_)) {
@@ -108,6 +110,8 @@ class TritonLinker {
     const auto is_skipped = [&](const RecordedStep& step) { return IsSkipped(step); };
     std::erase_if(recording_.steps, is_skipped);
     for (RecordedCall& call : recording_.later_calls) std::erase_if(call.steps, is_skipped);
+    for (const TritonKernel& kernel : recording_.triton_kernels)
+      code_.atomics = code_.atomics || MayUseAtomics(kernel.ir);
     recording_.triton_kernels.clear();
     return std::move(code_);
   }
@@ -190,7 +194,7 @@ class TritonLinker {
   }
 
   std::optional<Outcome> AddScratch(RecordedStep& step, const TritonLayout& layout) {
-    const uint64_t limit = TempLimitOf(request_);
+    const uint64_t limit = request_.temp_limit_bytes;
     uint64_t bytes = layout.scratch_bytes;
     for (const uint32_t size : step.grid)
       if (__builtin_mul_overflow(bytes, size, &bytes) || bytes > limit)
@@ -198,10 +202,9 @@ class TritonLinker {
             "the tensor descriptors of all programs take more than {} bytes; launch fewer", limit)};
     uint64_t address = 0;
     if (bytes > 0) {
-      address =
-          request_.scratch_address + (recording_.allocations.size() * request_.scratch_stride);
       const uint64_t units = (bytes + kScratchAlignment - 1) / kScratchAlignment;
       recording_.allocations.push_back({.bytes = units * kScratchAlignment, .line = step.line});
+      address = addresses_.Add(recording_.allocations.back().bytes);
     }
     step.arguments.push_back(LittleEndianHex(address));
     step.arguments.push_back(LittleEndianHex(0));
@@ -210,6 +213,7 @@ class TritonLinker {
 
   Recording& recording_;
   const RecordRequest& request_;
+  AllocationAddresses addresses_{request_, recording_};
   const std::span<const BuiltTritonKernel> built_;
   std::vector<int32_t> linked_;  // This is each kernel's index in `code_`, or -1.
   CompiledCandidate code_;

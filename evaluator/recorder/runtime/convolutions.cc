@@ -1,5 +1,6 @@
-// Records cuDNN's calls as ATen operator steps. Each call computes alpha * f(x) + beta * y.
+// Records cuDNN's calls as operator steps. Each call computes alpha * f(x) + beta * y.
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -17,6 +18,11 @@ using Integers = std::vector<int64_t>;
 cudnnStatus_t BadParameter(const std::string& why) {
   NoteError("cuDNN: " + why);
   return CUDNN_STATUS_BAD_PARAM;
+}
+
+cudnnStatus_t NotSupported(const std::string& why) {
+  NoteError("cuDNN: " + why);
+  return CUDNN_STATUS_NOT_SUPPORTED;
 }
 
 RecordedTensor Described(const cudnnTensorStruct& layout, const void* data) {
@@ -41,12 +47,8 @@ RecordedTensor ScratchLike(RecordedTensor tensor) {
   return tensor;
 }
 
-RecordedOperand IntegerOperand(OperatorArgumentKind kind, Integers values) {
-  return {.kind = kind, .integers = std::move(values)};
-}
-
 RecordedOperand ListOperand(Integers values) {
-  return IntegerOperand(OperatorArgumentKind::kIntegers, std::move(values));
+  return {.kind = OperatorArgumentKind::kIntegers, .integers = std::move(values)};
 }
 
 // Appends the steps of one call, which all write `result`.
@@ -60,12 +62,14 @@ class CudnnCall {
                                             : *static_cast<const float*>(factor);
   }
 
-  void Step(const char* name, std::vector<RecordedOperand> operands,
-            const RecordedTensor& to) const {
+  void Step(const char* name, std::vector<RecordedOperand> operands, const RecordedTensor& to,
+            std::optional<MathMode> math = std::nullopt) const {
     RecordedStep step;
     step.kind = StepKind::kOperatorCall;
     step.stream = StreamNumber(stream_);
     step.operator_name = name;
+    step.library = CalledLibrary::kCudnn;
+    step.math = std::move(math);
     step.operands = std::move(operands);
     step.results = {to};
     AppendStep(std::move(step));
@@ -111,11 +115,34 @@ Integers ConvolvedShape(const cudnnConvolutionStruct& by, const cudnnTensorStruc
   return shape;
 }
 
+// The forward and the backward pass number their algorithms differently.
+enum class Method : uint8_t { kPlain, kTensorCores, kDirect, kFft, kWinograd, kWinogradNonfused };
+
+std::optional<Method> MethodOf(int algorithm, bool transposed) {
+  using enum Method;
+  const std::vector<Method> methods =
+      transposed ? std::vector{kPlain, kTensorCores, kFft, kFft, kWinograd, kWinogradNonfused}
+                 : std::vector{kPlain, kTensorCores, kPlain,    kDirect,
+                               kFft,   kFft,         kWinograd, kWinogradNonfused};
+  if (algorithm < 0 || algorithm >= std::ssize(methods)) return std::nullopt;
+  return methods[static_cast<size_t>(algorithm)];
+}
+
+// y = activation(alpha * convolution + beta * z + bias).
+struct Epilogue {
+  double alpha = 1, beta = 0;
+  RecordedTensor z;
+  std::optional<RecordedTensor> bias;
+  bool relu = false;
+};
+
 struct ConvolutionOperands {
   const cudnnTensorStruct* image;  // This is the input of the forward pass.
   const cudnnFilterStruct* filter;
   const cudnnTensorStruct* features;
   const cudnnConvolutionStruct* by;
+  int algorithm;
+  bool transposed = false;
 
   [[nodiscard]] cudnnStatus_t Check(cudnnHandle_t handle) const {
     if (handle == nullptr || image == nullptr || filter == nullptr || features == nullptr ||
@@ -126,32 +153,67 @@ struct ConvolutionOperands {
         image->type != features->type)
       return BadParameter(
           "the sizes or types of the input, the filter and the output do not match");
-    return CUDNN_STATUS_SUCCESS;
+    const cudnnDataType_t usual = image->type == CUDNN_DATA_DOUBLE ? image->type : CUDNN_DATA_FLOAT;
+    if (by->compute != usual && (by->compute != CUDNN_DATA_HALF || image->type != by->compute))
+      return NotSupported("the compute type does not fit the type of the data");
+    if (by->rank > 3) return NotSupported("a convolution has two or three spatial dimensions");
+    return CheckAlgorithm();
   }
 
-  void Record(const CudnnCall& call, bool transposed, const void* input, const void* w,
-              double alpha, double beta) const {
-    RecordedTensor weight = Described(filter->tensor, w);
-    Integers axes, output_padding;
+  // These conditions of cuDNN's documentation hold on every GPU. A GPU may refuse more.
+  [[nodiscard]] cudnnStatus_t CheckAlgorithm() const {
+    const std::optional<Method> method = MethodOf(algorithm, transposed);
+    if (!method) return BadParameter("there is no such algorithm");
+    if (method == Method::kPlain || method == Method::kTensorCores) return CUDNN_STATUS_SUCCESS;
+    if (method == Method::kDirect)
+      return NotSupported("CUDNN_CONVOLUTION_FWD_ALGO_DIRECT is not implemented");
+    const auto all_one = [&](const int* values) {
+      return std::count(values, values + by->rank, 1) == by->rank;
+    };
+    if (!all_one(by->stride) || !all_one(by->dilation))
+      return NotSupported("the FFT and Winograd algorithms need strides and dilations of 1");
+    const auto is_square = [&](int size) {
+      return by->rank == 2 && filter->tensor.sizes[2] == size && filter->tensor.sizes[3] == size;
+    };
+    if (method == Method::kFft || is_square(3) ||
+        (method == Method::kWinogradNonfused && is_square(5)))
+      return CUDNN_STATUS_SUCCESS;
+    return NotSupported("a Winograd algorithm needs a 3 x 3 filter, or 5 x 5 if it is not fused");
+  }
+
+  // Every math type but CUDNN_FMA_MATH permits TF32, and two algorithms use tensor cores.
+  [[nodiscard]] MathMode Math() const {
+    if (image->type != CUDNN_DATA_FLOAT)
+      return {.half_accumulation = by->compute == CUDNN_DATA_HALF};
+    const std::optional<Method> method = MethodOf(algorithm, transposed);
+    const bool rounds = by->math != CUDNN_FMA_MATH &&
+                        (method == Method::kTensorCores || method == Method::kWinogradNonfused);
+    return {.tf32 = rounds ? Tf32Request::kAllowed : Tf32Request::kForbidden};
+  }
+
+  // common/suite/cudnn_step.h lists the operands.
+  void Record(const CudnnCall& call, const void* input, const void* w,
+              const Epilogue& epilogue) const {
+    Integers output_padding;
     for (int i = 0; i < by->rank; ++i) {
-      axes.push_back(i + 2);
       const int64_t covered = (features->sizes[i + 2] - 1) * by->stride[i] - 2LL * by->padding[i] +
-                              (weight.shape[axes.size() + 1] - 1) * by->dilation[i] + 1;
+                              (filter->tensor.sizes[i + 2] - 1) * by->dilation[i] + 1;
       output_padding.push_back(transposed ? image->sizes[i + 2] - covered : 0);
     }
-    if (by->mode == CUDNN_CONVOLUTION) {
-      const RecordedTensor flipped = ScratchLike(weight);
-      call.Step("flip", {TensorOperand(std::exchange(weight, flipped)), ListOperand(axes)},
-                flipped);
-    }
     const auto list = [&](const int* values) { return ListOperand({values, values + by->rank}); };
-    call.Compute(
-        "convolution",
-        {TensorOperand(Described(transposed ? *features : *image, input)), TensorOperand(weight),
-         RecordedOperand{}, list(by->stride), list(by->padding), list(by->dilation),
-         IntegerOperand(OperatorArgumentKind::kBoolean, {transposed ? 1 : 0}),
-         ListOperand(output_padding), IntegerOperand(OperatorArgumentKind::kInteger, {by->groups})},
-        alpha, beta);
+    const bool is_searched = by->searched && algorithm == 1;
+    call.Step("convolution.cudnn",
+              {TensorOperand(Described(transposed ? *features : *image, input)),
+               TensorOperand(Described(filter->tensor, w)),
+               epilogue.bias ? TensorOperand(*epilogue.bias) : RecordedOperand{}, list(by->stride),
+               list(by->padding), list(by->dilation), BooleanOperand(transposed),
+               ListOperand(output_padding), IntegerOperand(by->groups),
+               epilogue.beta != 0 ? TensorOperand(epilogue.z) : RecordedOperand{},
+               RealOperand(epilogue.alpha), RealOperand(epilogue.beta),
+               BooleanOperand(epilogue.relu), BooleanOperand(by->mode == CUDNN_CONVOLUTION),
+               BooleanOperand(filter->format == CUDNN_TENSOR_NHWC),
+               IntegerOperand(is_searched ? -1 : algorithm)},
+              call.result(), Math());
   }
 };
 
@@ -205,7 +267,7 @@ cudnnStatus_t cudnnSetTensorNdDescriptorEx(cudnnTensorDescriptor_t tensor,
 cudnnStatus_t cudnnSetConvolutionNdDescriptor(cudnnConvolutionDescriptor_t convolution, int rank,
                                               const int padding[], const int stride[],
                                               const int dilation[], cudnnConvolutionMode_t mode,
-                                              cudnnDataType_t) {
+                                              cudnnDataType_t compute) {
   if (convolution == nullptr || rank < 1 || rank > CUDNN_DIM_MAX - 2)
     return BadParameter("a descriptor is null, or has no valid rank");
   for (int i = 0; i < rank; ++i)
@@ -213,6 +275,7 @@ cudnnStatus_t cudnnSetConvolutionNdDescriptor(cudnnConvolutionDescriptor_t convo
       return BadParameter("a padding is negative, or a stride or dilation is not positive");
   convolution->rank = rank;
   convolution->mode = mode;
+  convolution->compute = compute;
   std::copy_n(padding, rank, convolution->padding);
   std::copy_n(stride, rank, convolution->stride);
   std::copy_n(dilation, rank, convolution->dilation);
@@ -233,12 +296,13 @@ cudnnStatus_t cudnnConvolutionForward(cudnnHandle_t handle, const void* alpha,
                                       cudnnTensorDescriptor_t x_layout, const void* x,
                                       cudnnFilterDescriptor_t w_layout, const void* w,
                                       cudnnConvolutionDescriptor_t convolution,
-                                      cudnnConvolutionFwdAlgo_t, void*, size_t, const void* beta,
-                                      cudnnTensorDescriptor_t y_layout, void* y) {
-  const ConvolutionOperands operands{x_layout, w_layout, y_layout, convolution};
+                                      cudnnConvolutionFwdAlgo_t algorithm, void*, size_t,
+                                      const void* beta, cudnnTensorDescriptor_t y_layout, void* y) {
+  const ConvolutionOperands operands{x_layout, w_layout, y_layout, convolution, algorithm};
   if (const cudnnStatus_t status = operands.Check(handle)) return status;
   const CudnnCall call(handle, Described(*y_layout, y));
-  operands.Record(call, false, x, w, call.Factor(alpha), call.Factor(beta));
+  operands.Record(call, x, w,
+                  {.alpha = call.Factor(alpha), .beta = call.Factor(beta), .z = call.result()});
   return CUDNN_STATUS_SUCCESS;
 }
 
@@ -246,34 +310,49 @@ cudnnStatus_t cudnnConvolutionBackwardData(cudnnHandle_t handle, const void* alp
                                            cudnnFilterDescriptor_t w_layout, const void* w,
                                            cudnnTensorDescriptor_t dy_layout, const void* dy,
                                            cudnnConvolutionDescriptor_t convolution,
-                                           cudnnConvolutionBwdDataAlgo_t, void*, size_t,
+                                           cudnnConvolutionBwdDataAlgo_t algorithm, void*, size_t,
                                            const void* beta, cudnnTensorDescriptor_t dx_layout,
                                            void* dx) {
-  const ConvolutionOperands operands{dx_layout, w_layout, dy_layout, convolution};
+  const ConvolutionOperands operands{dx_layout, w_layout, dy_layout, convolution, algorithm, true};
   if (const cudnnStatus_t status = operands.Check(handle)) return status;
   const CudnnCall call(handle, Described(*dx_layout, dx));
-  operands.Record(call, true, dy, w, call.Factor(alpha), call.Factor(beta));
+  operands.Record(call, dy, w,
+                  {.alpha = call.Factor(alpha), .beta = call.Factor(beta), .z = call.result()});
   return CUDNN_STATUS_SUCCESS;
 }
 
 cudnnStatus_t cudnnConvolutionBiasActivationForward(
     cudnnHandle_t handle, const void* alpha, cudnnTensorDescriptor_t x_layout, const void* x,
     cudnnFilterDescriptor_t w_layout, const void* w, cudnnConvolutionDescriptor_t convolution,
-    cudnnConvolutionFwdAlgo_t, void*, size_t, const void* z_factor,
+    cudnnConvolutionFwdAlgo_t algorithm, void*, size_t, const void* z_factor,
     cudnnTensorDescriptor_t z_layout, const void* z, cudnnTensorDescriptor_t bias_layout,
     const void* bias, cudnnActivationDescriptor_t activation, cudnnTensorDescriptor_t y_layout,
     void* y) {
-  const ConvolutionOperands operands{x_layout, w_layout, y_layout, convolution};
+  const ConvolutionOperands operands{x_layout, w_layout, y_layout, convolution, algorithm};
   if (const cudnnStatus_t status = operands.Check(handle)) return status;
+  if (activation == nullptr) return BadParameter("the handle or a descriptor is null");
   for (const cudnnTensorStruct* term : {z_layout, bias_layout})
     if (const cudnnStatus_t status = CheckBroadcast(term, y_layout)) return status;
   const CudnnCall call(handle, Described(*y_layout, y));
-  const double residual = call.Factor(z_factor);
-  operands.Record(call, false, x, w, call.Factor(alpha), z == y ? residual : 0);
-  if (z != y && residual != 0) call.Blend(Described(*z_layout, z), residual, 1);
-  call.Blend(Described(*bias_layout, bias), 1, 1);
-  if (activation->mode == CUDNN_ACTIVATION_RELU)
-    call.Step("relu", {TensorOperand(call.result())}, call.result());
+  const RecordedTensor residual = Described(*z_layout, z);
+  RecordedTensor term = Described(*bias_layout, bias);
+  Integers per_channel(term.shape.size(), 1);
+  per_channel[1] = y_layout->sizes[1];
+  if (residual.shape != call.result().shape || term.shape != per_channel)
+    return BadParameter("z must have the sizes of y, and the bias one element per channel");
+  const bool relu = activation->mode == CUDNN_ACTIVATION_RELU;
+  if (!relu && (activation->mode != CUDNN_ACTIVATION_IDENTITY ||
+                algorithm != CUDNN_CONVOLUTION_FWD_ALGO_IMPLICIT_PRECOMP_GEMM))
+    return NotSupported(
+        "the activation must be ReLU, or the identity with the algorithm IMPLICIT_PRECOMP_GEMM");
+  term.shape = {term.shape[1]};
+  term.strides = {1};
+  operands.Record(call, x, w,
+                  {.alpha = call.Factor(alpha),
+                   .beta = call.Factor(z_factor),
+                   .z = residual,
+                   .bias = term,
+                   .relu = relu});
   return CUDNN_STATUS_SUCCESS;
 }
 
@@ -310,9 +389,8 @@ cudnnStatus_t cudnnSoftmaxForward(cudnnHandle_t handle, cudnnSoftmaxAlgorithm_t 
     }
   const CudnnCall call(handle, output);
   call.Compute(algorithm == CUDNN_SOFTMAX_LOG ? "_log_softmax" : "_softmax",
-               {TensorOperand(input), IntegerOperand(OperatorArgumentKind::kInteger, {1}),
-                IntegerOperand(OperatorArgumentKind::kBoolean, {0})},
-               call.Factor(alpha), call.Factor(beta));
+               {TensorOperand(input), IntegerOperand(1), BooleanOperand(false)}, call.Factor(alpha),
+               call.Factor(beta));
   return CUDNN_STATUS_SUCCESS;
 }
 

@@ -12,6 +12,14 @@ inline RecordedOperand TensorOperand(RecordedTensor tensor) {
   return {.kind = OperatorArgumentKind::kTensor, .tensors = {std::move(tensor)}};
 }
 
+inline RecordedOperand IntegerOperand(int64_t value) {
+  return {.kind = OperatorArgumentKind::kInteger, .integers = {value}};
+}
+
+inline RecordedOperand BooleanOperand(bool value) {
+  return {.kind = OperatorArgumentKind::kBoolean, .integers = {value ? 1 : 0}};
+}
+
 inline RecordedOperand RealOperand(double value) {
   char text[32];
   std::snprintf(text, sizeof text, "%.17g", value);

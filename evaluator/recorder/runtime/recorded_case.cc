@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "common/model/tasks/plan.h"
+#include "evaluator/recorder/core/allocation_addresses.h"
 #include "evaluator/recorder/runtime/json_lines.h"
 #include "evaluator/recorder/runtime/process_hooks.h"
 #include "evaluator/recorder/runtime/streams.h"
@@ -19,6 +20,7 @@ namespace {
 
 // Host code may form a pointer this far before the first buffer or after the last one.
 constexpr uint64_t kAddressMargin = 1 << 20;
+constexpr uint64_t kMaxAllocationBytes = uint64_t{1} << 40;
 // After the second call of a ModelNew, no call begins once the recording has this much.
 constexpr size_t kEnoughSteps = 512;
 constexpr size_t kEnoughStepBytes = 1 << 20;
@@ -27,6 +29,7 @@ struct CaseState {
   RecordRequest request;
   int reply_fd = -1;
   uint64_t lowest_address = 0, highest_address = 0;
+  AllocationAddresses allocations{request};
   Recording recording;
   std::vector<CallJson> calls = {CallJson()};
   uint64_t upload_bytes = 0;  // This counts only the current call.
@@ -104,10 +107,8 @@ bool IsDeviceAddress(uint64_t address) {
 }
 
 bool IsAllocation(uint64_t address) {
-  const RecordRequest& request = Request();
-  const uint64_t offset = address - request.scratch_address;
-  return offset % request.scratch_stride == 0 &&
-         offset / request.scratch_stride < State().recording.allocations.size();
+  const auto index = State().allocations.SlotOf(address);
+  return index && State().allocations.start(*index) == address;
 }
 
 std::string DescribeDeviceAddress(uint64_t address) {
@@ -116,9 +117,9 @@ std::string DescribeDeviceAddress(uint64_t address) {
     if (buffer.address != 0 && address - buffer.address <= buffer.bytes)
       return "the buffer '" + buffer.spec.name + "'";
   const auto& allocations = State().recording.allocations;
-  const uint64_t index = (address - request.scratch_address) / request.scratch_stride;
-  if (index >= allocations.size() || allocations[index].line == 0) return "device memory";
-  return "the device allocation of line " + std::to_string(allocations[index].line);
+  const auto index = State().allocations.SlotOf(address);
+  if (!index || allocations[*index].line == 0) return "device memory";
+  return "the device allocation of line " + std::to_string(allocations[*index].line);
 }
 
 std::string WithLine(const std::string& message, uint32_t line) {
@@ -213,10 +214,10 @@ void warpsmith_begin_case(const char* request, int reply_fd) {
   auto parsed = ParseRequest(request);
   if (!parsed || parsed->scratch_stride == 0) FailCase("the recorder's request is malformed");
   state.request = std::move(*parsed);
+  state.allocations = AllocationAddresses(state.request);
 
   state.lowest_address = state.request.scratch_address;
-  state.highest_address =
-      state.lowest_address + kMaxRecordedAllocations * state.request.scratch_stride;
+  state.highest_address = kEndOfDeviceAddresses;
   for (const AddressedBuffer& buffer : state.request.buffers) {
     if (buffer.address == 0) continue;
     state.lowest_address = std::min(state.lowest_address, buffer.address);
@@ -228,17 +229,19 @@ void warpsmith_begin_case(const char* request, int reply_fd) {
 }
 
 uint64_t warpsmith_allocate(uint64_t bytes, const char* dtype, uint32_t line) {
-  const RecordRequest& request = Request();
   auto& allocations = State().recording.allocations;
   if (allocations.size() == kMaxRecordedAllocations)
     RejectUnsupported("host code makes more than " + std::to_string(kMaxRecordedAllocations) +
                       " allocations");
-  if (bytes >= request.scratch_stride)
+  if (bytes > kMaxAllocationBytes)
     Reject("an allocation of " + std::to_string(bytes) + " bytes is too large");
   const auto type = ParseWord<Dtype>(dtype);
   if (!type) RejectUnsupported(std::string("the element type ") + dtype + " is not supported");
   allocations.push_back({bytes, *type, line == 0 ? warpsmith_source_line() : line});
-  return request.scratch_address + (allocations.size() - 1) * request.scratch_stride;
+  const uint64_t address = State().allocations.Add(bytes);
+  if (State().allocations.end() > kEndOfDeviceAddresses)
+    RejectUnsupported("host code allocates more memory in all than the recorder has addresses for");
+  return address;
 }
 
 void warpsmith_append_deferred_step(const char* step, uint32_t stream, uint32_t operations_before) {

@@ -268,8 +268,8 @@ TEST_F(RecordingRuntime, RejectsHostCodeThatNeedsDeviceValues) {
 }
 
 TEST_F(RecordingRuntime, BoundsStepsAllocationsAndUploads) {
-  EXPECT_THAT(host.Record(15).problem, AtLine("endless_launches", "more than 4096 launches"));
-  EXPECT_THAT(host.Record(16).problem, AtLine("endless_allocations", "8192 allocations"));
+  EXPECT_THAT(host.Record(15).problem, AtLine("endless_launches", "more than 65536 launches"));
+  EXPECT_THAT(host.Record(16).problem, AtLine("endless_allocations", "131072 allocations"));
   EXPECT_THAT(host.Record(17).problem, AtLine("large_upload", "more than 1048576 bytes"));
   EXPECT_THAT(host.Record(18).problem, AtLine("large_allocation", "is too large"));
 }
@@ -316,7 +316,7 @@ TEST(ExtensionRuntime, OrdersOperatorsWithLaunchesAndFindsLines) {
 TEST(UnsupportedLibrary, NamesTheLibraryOfAFunctionOrHeader) {
   EXPECT_EQ(UnsupportedLibrary("cufftPlan1d"), "cuFFT");
   EXPECT_EQ(UnsupportedLibrary("thrust/sort.h"), "Thrust");
-  EXPECT_EQ(UnsupportedLibrary("cublasLtMatmul"), "cuBLASLt");
+  EXPECT_THAT(UnsupportedLibrary("cublasLtMatrixTransform"), StartsWith("cuBLASLt"));
   EXPECT_EQ(UnsupportedLibrary("cudaGraphAddKernelNode"),
             "CUDA graphs, other than those from stream capture");
   EXPECT_EQ(UnsupportedLibrary("cudaMaloc"), "");

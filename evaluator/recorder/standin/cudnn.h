@@ -1,6 +1,6 @@
 // The stand-in for cuDNN's legacy API. Its forward convolutions, and the operations that usually
-// follow them, are recorded as ATen operator steps. The compiler rejects other functions by name.
-// Every algorithm gives the same step, and none needs a workspace.
+// follow them, are recorded as operator steps. The compiler rejects other functions by name. The
+// runner allocates the workspace, so no algorithm needs one here.
 #pragma once
 
 #include <stddef.h>
@@ -73,11 +73,15 @@ struct cudnnTensorStruct {
 };
 struct cudnnFilterStruct {
   cudnnTensorStruct tensor;
+  cudnnTensorFormat_t format;
 };
 struct cudnnConvolutionStruct {
   int rank, groups;
   int padding[CUDNN_DIM_MAX], stride[CUDNN_DIM_MAX], dilation[CUDNN_DIM_MAX];
   cudnnConvolutionMode_t mode;
+  cudnnDataType_t compute;
+  cudnnMathType_t math;
+  bool searched;  // Host code has asked for the best algorithm, which only a GPU can name.
 };
 struct cudnnActivationStruct {
   cudnnActivationMode_t mode;
@@ -189,11 +193,13 @@ inline cudnnStatus_t cudnnSetTensor4dDescriptorEx(cudnnTensorDescriptor_t tensor
 inline cudnnStatus_t cudnnSetFilterNdDescriptor(cudnnFilterDescriptor_t filter,
                                                 cudnnDataType_t type, cudnnTensorFormat_t format,
                                                 int rank, const int sizes[]) {
+  filter->format = format;
   return cudnnSetTensorNdDescriptorEx(&filter->tensor, format, type, rank, sizes);
 }
 inline cudnnStatus_t cudnnSetFilter4dDescriptor(cudnnFilterDescriptor_t filter,
                                                 cudnnDataType_t type, cudnnTensorFormat_t format,
                                                 int k, int c, int h, int w) {
+  filter->format = format;
   return cudnnSetTensor4dDescriptor(&filter->tensor, format, type, k, c, h, w);
 }
 inline cudnnStatus_t cudnnSetConvolution2dDescriptor(cudnnConvolutionDescriptor_t convolution,
@@ -209,9 +215,9 @@ inline cudnnStatus_t cudnnSetConvolutionGroupCount(cudnnConvolutionDescriptor_t 
                                                    int groups) {
   return warpsmith_cudnn_set(groups > 0 ? &convolution->groups : nullptr, groups);
 }
-// The task's `precision` decides whether a convolution may use TF32.
-inline cudnnStatus_t cudnnSetConvolutionMathType(cudnnConvolutionDescriptor_t, cudnnMathType_t) {
-  return CUDNN_STATUS_SUCCESS;
+inline cudnnStatus_t cudnnSetConvolutionMathType(cudnnConvolutionDescriptor_t convolution,
+                                                 cudnnMathType_t math) {
+  return warpsmith_cudnn_set(&convolution->math, math);
 }
 inline cudnnStatus_t cudnnSetActivationDescriptor(cudnnActivationDescriptor_t activation,
                                                   cudnnActivationMode_t mode, cudnnNanPropagation_t,
@@ -230,11 +236,12 @@ inline cudnnStatus_t cudnnGetConvolution2dForwardOutputDim(cudnnConvolutionDescr
 }
 
 template <typename Algorithm>
-cudnnStatus_t warpsmith_cudnn_choose(int wanted, int* found,
-                                     warpsmith_cudnn_choice<Algorithm>* choices) {
-  if (wanted < 1 || choices == nullptr) return CUDNN_STATUS_BAD_PARAM;
+cudnnStatus_t warpsmith_cudnn_choose(cudnnConvolutionDescriptor_t convolution, int wanted,
+                                     int* found, warpsmith_cudnn_choice<Algorithm>* choices) {
+  if (convolution == nullptr || wanted < 1 || choices == nullptr) return CUDNN_STATUS_BAD_PARAM;
+  convolution->searched = true;
   choices[0] = {Algorithm(1),        CUDNN_STATUS_SUCCESS, 1, 0,
-                CUDNN_DETERMINISTIC, CUDNN_DEFAULT_MATH,   {}};
+                CUDNN_DETERMINISTIC, convolution->math,    {}};
   return warpsmith_cudnn_set(found, 1);
 }
 
@@ -248,17 +255,17 @@ cudnnStatus_t warpsmith_cudnn_choose(int wanted, int* found,
     return warpsmith_cudnn_set(bytes, size_t{0});                                                \
   }                                                                                              \
   inline cudnnStatus_t cudnnGetConvolution##pass##Algorithm_v7(                                  \
-      cudnnHandle_t, First, Second, cudnnConvolutionDescriptor_t, cudnnTensorDescriptor_t,       \
+      cudnnHandle_t, First, Second, cudnnConvolutionDescriptor_t by, cudnnTensorDescriptor_t,    \
       int wanted, int* found, cudnnConvolution##short_pass##AlgoPerf_t* choices) {               \
-    return warpsmith_cudnn_choose(wanted, found, choices);                                       \
+    return warpsmith_cudnn_choose(by, wanted, found, choices);                                   \
   }                                                                                              \
   inline constexpr auto cudnnFindConvolution##pass##Algorithm =                                  \
       cudnnGetConvolution##pass##Algorithm_v7;                                                   \
   inline cudnnStatus_t cudnnFindConvolution##pass##AlgorithmEx(                                  \
-      cudnnHandle_t, First, const void*, Second, const void*, cudnnConvolutionDescriptor_t,      \
+      cudnnHandle_t, First, const void*, Second, const void*, cudnnConvolutionDescriptor_t by,   \
       cudnnTensorDescriptor_t, void*, int wanted, int* found,                                    \
       cudnnConvolution##short_pass##AlgoPerf_t* choices, void*, size_t) {                        \
-    return warpsmith_cudnn_choose(wanted, found, choices);                                       \
+    return warpsmith_cudnn_choose(by, wanted, found, choices);                                   \
   }
 WARPSMITH_CUDNN_QUERIES(Forward, Fwd, cudnnTensorDescriptor_t, cudnnFilterDescriptor_t)
 WARPSMITH_CUDNN_QUERIES(BackwardData, BwdData, cudnnFilterDescriptor_t, cudnnTensorDescriptor_t)

@@ -176,7 +176,9 @@ std::vector<std::string> LinkArguments(const std::string& share, CandidateForm f
 
 std::string_view UnsupportedLibrary(std::string_view name) {
   constexpr std::pair<std::string_view, std::string_view> kPrefixes[] = {
-      {"cublasLt", "cuBLASLt"},
+      {"cublasLt", "cuBLASLt, other than cublasLtMatmul with a bias, ReLU or GELU"},
+      {"CUBLASLT_", "cuBLASLt, other than cublasLtMatmul with a bias, ReLU or GELU"},
+      {"CUBLAS_", "cuBLAS, other than its GEMM functions with the default algorithm"},
       {"cublas", "cuBLAS, other than its GEMM functions"},
       {"cudnn", "cuDNN, other than its forward convolutions"},
       {"CUDNN_", "cuDNN, other than its forward convolutions"},

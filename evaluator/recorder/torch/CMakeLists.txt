@@ -20,3 +20,7 @@ foreach(header IN ITEMS
   file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/share/warpsmith/recorder/torch/${header}
     CONTENT "// warpsmith_torch.h declares what this header would.\n")
 endforeach()
+foreach(header IN ITEMS Descriptors.h Handle.h Handles.h Types.h Utils.h cudnn-wrapper.h)
+  file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/share/warpsmith/recorder/torch/ATen/cudnn/${header}
+    CONTENT "#include <warpsmith_torch_cudnn.h>\n")
+endforeach()

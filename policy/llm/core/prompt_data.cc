@@ -31,6 +31,13 @@ Json TaskData(const Task& task, DeviceKind kind) {
   Json data = ToJson(task);
   for (const char* other : {"cuda_cases", "host_cases", "starter"}) data.erase(other);
   data["launcher_signature"] = LauncherSignature(task);
+  if (task.problem) {
+    Json binding = Json::parse(task.problem->binding, nullptr, /*allow_exceptions=*/false);
+    if (!binding.is_object()) binding = Json::object();
+    data["module"] = {{"training", binding["eval"] != true},
+                      {"dtype", binding["dtype"]},
+                      {"times_weights", binding["times_weights"] == true}};
+  }
   data["cases"] = Json::array();
   for (const Case& one : CasesOf(task, kind)) data["cases"].push_back(CaseData(task, one));
   return data;

@@ -2,7 +2,9 @@
 // their schema (schema/*.capnp), so that templates can show anything that is known:
 //
 //   task      schema/task.capnp, with `cases` of this kind of device: role, dims, and the shape of
-//             every buffer in numbers; `launcher_signature` declares a launcher's host function
+//             every buffer in numbers; `launcher_signature` declares a launcher's host function;
+//             with a `problem`, `module` has `training`, `times_weights` and the `dtype` of its
+//             cast
 //   form      the form of candidate to ask for: plan, launcher, model_new, triton or
 //   triton_model_new device    schema/device.capnp helpers   functions that stand before every
 //   candidate: {title, functions: [text]} turn      which one this is, from 1 last      the

@@ -144,7 +144,8 @@ class Client:
         """Verdicts as they come, in any order. `suite`: path or text of a suite file with the task; without it one of
         the gateway's. `options`: device, depth, baselines, reward, profile, seed, tolerance, host_code, deadline_s, priority, tenant,
         needs, and replies=True where the candidates are a model's whole replies. `task` may also be the path or text of a
-        KernelBench problem; with exact_sizes=True, the host device judges it at its own sizes."""
+        KernelBench problem; with exact_sizes=True, the host device judges it at its own sizes, and `protocol` and
+        `dtype` are as in `warpsmith eval`."""
         for first, portion in portions(candidates):
             judging = DigestJudging(task, portion, first=first, suite=suite, patience_s=self._patience_s,
                                     options=options)
@@ -236,13 +237,15 @@ class Client:
         return dict(devices[0])
 
     def prompt(self, task: TaskName, *, suite: SuiteText | None = None, form: str | None = None,
-               exact_sizes: bool = False, limits: Limits = Limits()) -> list[Message]:
+               exact_sizes: bool = False, limits: Limits = Limits(), protocol: str | None = None,
+               dtype: str | None = None) -> list[Message]:
         """Returns a task as a conversation that a language model can answer. The task is one of the gateway's, one in
         `suite`, which is a path or YAML text, or a KernelBench problem. Its name may omit the suite. `form` is the
         form of candidate to ask for: plan, launcher, model_new, triton or triton_model_new.
         The default is model_new for a problem, else plan."""
         if (problem := problem_of(task)) is not None:
-            [imported] = self.request("POST", "/v1/tasks", json={"problem": problem, "exact_sizes": exact_sizes},
+            rules = {name: value for name, value in (("protocol", protocol), ("dtype", dtype)) if value}
+            [imported] = self.request("POST", "/v1/tasks", json={"problem": problem, "exact_sizes": exact_sizes} | rules,
                                       timeout=IMPORT_TIMEOUT)
             return prompt_of(imported, self.device(), form=form or "model_new", limits=limits)
         task, form = str(task), form or "plan"

@@ -77,6 +77,8 @@ class Episode:
         *,
         suite: SuiteText | None = None,
         exact_sizes: bool = False,
+        protocol: str | None = None,
+        dtype: str | None = None,
     ) -> None:
         self.settings = settings
         self.tools: list[dict[str, Any]] = []
@@ -90,6 +92,8 @@ class Episode:
         self._prompts, self._client = clients
         self._task = task
         self._task_options: dict[str, Any] = {"suite": suite, "exact_sizes": exact_sizes}
+        rules = {"protocol": protocol, "dtype": dtype}
+        self._task_options |= {name: value for name, value in rules.items() if value}
         self._form = settings.form or ("plan" if problem_of(task) is None else "model_new")
         self._state = self._why_masked = ""
         self._episode_rewards: dict[str, float] = {}

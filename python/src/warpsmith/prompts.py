@@ -3,6 +3,7 @@ own, which tells what came of the turns before."""
 from __future__ import annotations
 
 import functools
+import json
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
@@ -81,6 +82,10 @@ def prompt_of(task: Mapping[str, Any], device: Mapping[str, Any],
         raise ValueError(f"there is no form `{form}`; there are: {', '.join(FORMS)}")
     if form.endswith("model_new") and not task.get("problem"):
         raise ValueError(f"task {task['id']} has no KernelBench problem, so it takes no ModelNew")
+    if task.get("problem"):
+        binding = json.loads(task["problem"]["binding"])
+        task = {**task, "module": {"training": not binding.get("eval"), "dtype": binding.get("dtype"),
+                                   "times_weights": bool(binding.get("times_weights"))}}
     cuda = device["kind"] == "cuda"
     tries = [_attempt(turn, candidate, evaluation) for turn, (candidate, evaluation) in enumerate(attempts, 1)]
     lines = [{**one, "told": _truncated(one["told"], _SUMMARY_BYTES)} for one in tries[-_LISTED_TURNS:]]

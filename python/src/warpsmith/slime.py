@@ -2,7 +2,8 @@
 
     --custom-generate-function-path warpsmith.slime.generate --label-key task
 
-A sample's label is its task, and its metadata may have `suite` or `exact_sizes`. The function
+A sample's label is its task, and its metadata may have `suite`, or a problem's `exact_sizes`,
+`protocol` and `dtype`. The function
 writes its own prompt. The key `warpsmith` of the file that `--custom-config-path` names holds
 `EpisodeSettings`, and `--sglang-tool-call-parser` names the tool parser.
 """
@@ -60,6 +61,8 @@ async def _play(args: Namespace, sample: Sample, sampling_params: dict[str, Any]
         EpisodeSettings(**(getattr(args, "warpsmith", None) or {})),
         suite=sample.metadata.get("suite"),
         exact_sizes=bool(sample.metadata.get("exact_sizes")),
+        protocol=sample.metadata.get("protocol"),
+        dtype=sample.metadata.get("dtype"),
     )
 
     def budget(prompt_tokens: int) -> int:

@@ -55,6 +55,8 @@ class KernelAgentLoop(AgentLoopBase):
             self._settings,
             suite=extra.get("suite"),
             exact_sizes=bool(extra.get("exact_sizes")),
+            protocol=extra.get("protocol"),
+            dtype=extra.get("dtype"),
         )
         began = time.monotonic()
         rollout = await roll_out(

@@ -207,7 +207,7 @@ def test_full_cuda_agents_layout_is_one_candidate(tmp_path):
     _, *parts = re.split(r"(?m)^(?:#|//) file: (.*)\n", joined)
     for name, text in zip(parts[::2], parts[1::2], strict=True):
         (tmp_path / "given" / name).write_text(text)
-    command(tmp_path, "workspace", "given", "work", "--device=host")
+    command(tmp_path, "workspace", "given", "work", "--device=host", "--protocol=warpsmith")
     (tmp_path / "work/scratch.cu").write_text("#error This file is no part of the answer.\n")
     status, output = run(tmp_path / "work", "verify")
     assert status == 0, output

@@ -140,10 +140,11 @@ CompileReport ReportOf(const PreparedCandidate& prepared, const Task& task,
 
 std::string CompileSummary(const CompileReport& report, const DeviceFacts& device) {
   if (report.failure) return Describe(*report.failure);
-  const auto launches = std::ranges::count_if(report.plan.launches, IsKernelLaunch);
-  return fmt::format("compiles for {}, with {} in the first case; it was not run",
+  const auto launches = std::ranges::count_if(report.plan.launches, IsTimedLaunch);
+  return fmt::format("compiles for {}, with {} in the first case{}; it was not run",
                      device.architecture,
-                     launches == 1 ? "1 launch" : fmt::format("{} launches", launches));
+                     launches == 1 ? "1 launch" : fmt::format("{} launches", launches),
+                     SetupClause(SetupSteps(report.plan)));
 }
 
 std::string CompileReportText(const CompileReport& report, const DeviceFacts& device) {

@@ -10,6 +10,7 @@
 #include "common/model/outcomes/baselines.h"
 #include "common/model/outcomes/outcome.h"
 #include "common/model/outcomes/unsupported.h"
+#include "common/model/tasks/protocol.h"
 #include "common/runtime/files.h"
 #include "common/suite/candidate_files.h"
 #include "common/wire/json.h"
@@ -37,7 +38,7 @@ Result<Depth> ParseDepth(const std::string& name) {
 
 // All but the candidates, and who hears of them.
 Result<JudgingOrders> OrdersFor(const EvalOptions& options) {
-  RETURN_IF_ERROR(CheckBaselines(options.against));
+  RETURN_IF_ERROR(CheckBaselines(BaselinesFor({}, options.against)));
   ASSIGN_OR_RETURN(Task task, LoadEvalTask(options));
   if (!options.only_case.empty()) {
     ASSIGN_OR_RETURN(task, WithOneCase(std::move(task), options.only_case));
@@ -47,9 +48,10 @@ Result<JudgingOrders> OrdersFor(const EvalOptions& options) {
                        .profile = options.profile,
                        .claim = ClaimOf(options.claim),
                        .baselines = options.baselines,
-                       .against = options.against,
                        .deadline = std::chrono::seconds(options.deadline_s)};
   ASSIGN_OR_RETURN(orders.depth, ParseDepth(options.depth));
+  if (orders.depth != Depth::kVerify || !options.against.empty())
+    orders.against = BaselinesFor(*orders.task, options.against);
   return orders;
 }
 
@@ -71,6 +73,9 @@ std::string InputWords(const EvalOptions& options, const std::string& file) {
     words += " " + Word(one);
   if (options.join) words += " --join";
   if (options.exact_sizes) words += " --exact-sizes";
+  if (!options.rules.protocol.empty()) words += " --protocol " + options.rules.protocol;
+  if (!options.rules.dtype.empty()) words += " --dtype " + options.rules.dtype;
+  if (!options.ops.empty()) words += " --ops " + options.ops;
   if (options.tolerance) words += fmt::format(" --tolerance {}", *options.tolerance);
   if (!options.host_code.empty()) words += " --host-code " + options.host_code;
   return words;
@@ -96,13 +101,24 @@ std::string AgainCommand(const EvalOptions& options, const std::string& file,
       Word(OneCase(judged.task, *evaluation.failed_on)));
 }
 
+// Returns a sentence if flags replace rules of another project's protocol, or "".
+std::string OverridesNote(const EvalOptions& options, Protocol protocol) {
+  std::string flags;
+  if (options.tolerance) flags += fmt::format(" --tolerance {}", *options.tolerance);
+  if (!options.ops.empty()) flags += " --ops " + options.ops;
+  if (flags.empty() || protocol == Protocol::kWarpsmith) return "";
+  return fmt::format("the protocol {} is changed by{}", ToString(protocol), flags);
+}
+
 // What is told of one candidate. `versus`: beside another one, `other`.
 Status Tell(const EvalOptions& options, const std::string& file, const JudgedCandidate& judged,
             const std::optional<Versus>& versus, const std::string& other) {
   const std::string again = AgainCommand(options, file, judged);
   const std::string sentence = versus ? Sentence(*versus, other, file) : "";
+  const std::string overrides = OverridesNote(options, judged.task.protocol);
   if (options.json) {
     Json beside = {{"file", file}};
+    if (!overrides.empty()) beside["protocol_note"] = overrides;
     if (!again.empty()) beside["again"] = again;
     if (versus)
       beside["versus"] = {{"file", other},
@@ -114,6 +130,7 @@ Status Tell(const EvalOptions& options, const std::string& file, const JudgedCan
     return WriteStdout(EvaluationJson(judged, beside) + "\n");
   }
   std::string text = WithFileName(options.explain ? Explain(judged) : ShowEvaluation(judged), file);
+  if (!overrides.empty()) text += "note: " + overrides + "\n";
   if (!again.empty()) text += "\nto reproduce:\n  " + again + "\n";
   if (const std::string remedy = RemedyFor(judged.evaluation.outcome); !remedy.empty())
     text += "\nThis is a limit of the evaluator: " + remedy + ".\n";

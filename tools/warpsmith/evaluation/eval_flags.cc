@@ -38,8 +38,8 @@ void AddEval(CLI::App* app, Invocation* action) {
   eval.app->add_option(
       "--tolerance", o.tolerance,
       "one number as rtol and atol; 1e-2 is the rule of KernelBench v0 (default: the task's)");
-  eval.app->add_option("--ops", o.ops, "whether PyTorch may compute steps (default: the task's)")
-      ->check(CLI::IsMember({"allowed", "none"}));
+  AddProtocol(eval.app, &o.rules);
+  AddOps(eval.app, &o.ops);
   AddHostCode(eval.app, &o.host_code);
   eval.app->add_option("--device", o.device, "device to run on")
       ->check(CLI::IsMember(Texts(RealDeviceWords())))
@@ -75,7 +75,8 @@ void AddEval(CLI::App* app, Invocation* action) {
       ->excludes(coordinator);
   eval.app
       ->add_option("--against", o.against,
-                   "also time these baselines, and build them if needed: compile,max-autotune")
+                   "also time these baselines, and build them if needed: compile,max-autotune "
+                   "(default: the protocol's; eager: none)")
       ->delimiter(',')
       ->allow_extra_args(false);
   for (CLI::Option* option : AddClaim(eval.app, &o.claim)) option->needs(coordinator);

@@ -16,9 +16,12 @@
 #include "common/serving/core/reply_json.h"
 #include "common/suite/suite_file.h"
 #include "common/suite/text_file.h"
+#include "common/wire/from_json.h"
+#include "tools/warpsmith/shared_flags.h"
 #include "tools/warpsmith/tasks/data_sets.h"
 #include "tools/warpsmith/tasks/find_task.h"
 #include "tools/warpsmith/tasks/shipped_files.h"
+#include "tools/warpsmith/workspace/workspace_record.h"
 
 namespace warpsmith {
 namespace {
@@ -39,9 +42,9 @@ std::string TaskNameOf(const fs::path& problem) {
   return name.empty() ? "problem" : name;
 }
 
-Result<Task> ImportedTask(const std::string& path, bool exact_sizes) {
+Result<Task> ImportedTask(const std::string& path, const ProblemSettings& settings) {
   ASSIGN_OR_RETURN(const std::string source, ReadTextFile(path, kMaxProblemBytes));
-  const auto text = ImportOwnProblem(source, exact_sizes);
+  const auto text = ImportOwnProblem(source, settings);
   if (!text) return Wrap(text.error(), path);
   ASSIGN_OR_RETURN(Suite suite,
                    ParseSuite(*text, "the task of " + path, [](const std::string& name) {
@@ -52,12 +55,22 @@ Result<Task> ImportedTask(const std::string& path, bool exact_sizes) {
   return task;
 }
 
-Result<Task> TaskOfDefinition(const std::string& path, bool exact_sizes) {
+Result<Task> TaskOfDefinition(const std::string& path, const ProblemSettings& settings) {
   ASSIGN_OR_RETURN(const TempDirectory folder, UnpackDataSet(path));
   std::error_code error;
   for (const auto& entry : fs::recursive_directory_iterator(folder.path(), error))
-    if (entry.path().extension() == ".py") return ImportedTask(entry.path(), exact_sizes);
+    if (entry.path().extension() == ".py") return ImportedTask(entry.path(), settings);
   return Fail(ErrorCode::kInternal, path + " was unpacked into no problem");
+}
+
+// A workspace has CUDA Agent's layout too, but keeps the rules that it was made with.
+ProtocolOptions RulesOfFolder(const fs::path& folder) {
+  const Json definition = ParseServerJson(ReadFile(folder / kDefinitionFile).value_or(""));
+  Task task;
+  if (!definition.contains("task") || !FromJson(definition["task"], task))
+    return {.protocol = ToString(Protocol::kCudaAgent)};
+  const std::string binding = task.problem.value_or(KernelBenchProblem()).binding;
+  return {ToString(task.protocol), TextIn(ParseServerJson(binding), "dtype")};
 }
 
 fs::path FolderOf(const fs::path& path) {
@@ -95,6 +108,9 @@ Result<EvalOptions> WithCandidatesInFiles(EvalOptions options) {
     if (options.files.empty()) options.files = {fs::path(options.suite) / "submission.py"};
   } else if (folder) {
     if (options.files.empty()) options.files = {options.suite};
+    const ProtocolOptions own = RulesOfFolder(options.suite);
+    if (options.rules.protocol.empty()) options.rules.protocol = own.protocol;
+    if (options.rules.dtype.empty()) options.rules.dtype = own.dtype;
     options.suite = fs::path(options.suite) / kFolderProblem;
   }
   if (options.files.empty())
@@ -104,11 +120,14 @@ Result<EvalOptions> WithCandidatesInFiles(EvalOptions options) {
 
 Result<Task> LoadEvalTask(const EvalOptions& options) {
   const auto load = [&]() -> Result<Task> {
+    const ProblemSettings settings = SettingsOf(options.rules, options.exact_sizes);
     if (options.task.empty())
-      return IsDefinition(options.suite) ? TaskOfDefinition(options.suite, options.exact_sizes)
-                                         : ImportedTask(options.suite, options.exact_sizes);
+      return IsDefinition(options.suite) ? TaskOfDefinition(options.suite, settings)
+                                         : ImportedTask(options.suite, settings);
     ASSIGN_OR_RETURN(const Suite suite, LoadOwnSuite(options.suite));
-    return FindTask(suite, options.task);
+    ASSIGN_OR_RETURN(Task task, FindTask(suite, options.task));
+    RETURN_IF_ERROR(CheckFixedRules(options.rules, task));
+    return task;
   };
   RETURN_IF_ERROR(CheckTolerance(options.tolerance));
   ASSIGN_OR_RETURN(Task task, load());

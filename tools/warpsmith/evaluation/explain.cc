@@ -10,6 +10,7 @@
 #include "common/model/outcomes/outcome.h"
 #include "common/model/outcomes/resized_cases.h"
 #include "common/model/tasks/input_pattern.h"
+#include "common/model/tasks/protocol.h"
 #include "common/model/tasks/task.h"
 #include "evaluator/judgement/statistics.h"
 #include "tools/warpsmith/terminal/show.h"
@@ -255,8 +256,9 @@ std::vector<JudgedBy> WhatJudged(const DeviceFacts& device) {
 
 std::string Explain(const JudgedCandidate& judged) {
   const Evaluation& evaluation = judged.evaluation;
-  std::string text = fmt::format("{}\ntask {}, depth {}\n", Describe(evaluation.outcome),
-                                 evaluation.task.value(), ToString(evaluation.depth));
+  std::string text = fmt::format("{}\ntask {}, depth {}{}\n", Describe(evaluation.outcome),
+                                 evaluation.task.value(), ToString(evaluation.depth),
+                                 ProtocolClause(evaluation.protocol));
   if (evaluation.failed_on) text += "it failed on: " + FailedOn(judged) + "\n";
   text += ShowNotes(evaluation);
   if (const std::string library = LibraryText(evaluation); !library.empty()) text += library + "\n";

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <array>
+#include <filesystem>
 #include <iostream>
 #include <map>
 #include <set>
@@ -11,6 +12,7 @@
 
 #include "common/lowering/imported_files.h"
 #include "common/runtime/files.h"
+#include "common/suite/yaml_tree.h"
 #include "tools/warpsmith/evaluation/answer_names.h"
 #include "tools/warpsmith/evaluation/bulk_input.h"
 
@@ -24,7 +26,43 @@ Result<std::string> WithFilesOfProblem(const ScoreProblem& problem, std::string 
   return WithImportedFiles(std::move(candidate), task, std::array{problem.file.parent_path()});
 }
 
+Result<std::string> DtypeOfRun(const std::filesystem::path& answers) {
+  std::error_code error;
+  const auto folder =
+      std::filesystem::is_directory(answers, error) ? answers : answers.parent_path();
+  const std::filesystem::path file = folder / "generation_config.yaml";
+  if (answers == "-" || !std::filesystem::exists(file, error)) return "";
+  ASSIGN_OR_RETURN(const std::string text, ReadFile(file));
+  YamlProblems problems;
+  const std::optional<YamlNode> config = ParseYaml(text, {}, &problems);
+  if (!config)
+    return Fail(ErrorCode::kInvalidInput,
+                problems.ToString(file.string()) + "; pass --dtype to score without this file");
+  for (const auto& [key, value] : config->entries) {
+    if (key.text != "precision" || value.text == "fp32") continue;
+    if (value.text == "fp16") return "float16";
+    if (value.text == "bf16") return "bfloat16";
+    return Fail(ErrorCode::kInvalidInput,
+                fmt::format("{}: the precision `{}` is not fp32, fp16 or bf16; pass --dtype",
+                            file.string(), value.text));
+  }
+  return "";
+}
+
 }  // namespace
+
+Result<std::string> DtypeOfAnswers(const std::vector<std::string>& answers) {
+  std::set<std::string> dtypes;
+  for (const std::string& path : answers) {
+    ASSIGN_OR_RETURN(std::string dtype, DtypeOfRun(path));
+    dtypes.insert(std::move(dtype));
+  }
+  if (dtypes.size() > 1)
+    return Fail(ErrorCode::kInvalidInput,
+                "the answers differ in the precision of their generation_config.yaml; score each "
+                "run on its own, or pass --dtype");
+  return dtypes.empty() ? "" : *dtypes.begin();
+}
 
 Status ReadAnswers(const ScoreOptions& options, const std::vector<ScoreProblem>& left_out,
                    ScoreSheet& sheet) {

@@ -1,6 +1,7 @@
 // Reads existing answers, and assigns them to their problems.
 #pragma once
 
+#include <string>
 #include <vector>
 
 #include "common/base/result.h"
@@ -14,5 +15,9 @@ namespace warpsmith {
 // problem has an answer.
 [[nodiscard]] Status ReadAnswers(const ScoreOptions& options,
                                  const std::vector<ScoreProblem>& left_out, ScoreSheet& sheet);
+
+// Returns the dtype that the `precision` in a KernelBench run's generation_config.yaml asks for, or
+// "" for fp32 and for other answers. kInvalidInput: it is unknown, or the runs differ in it.
+[[nodiscard]] Result<std::string> DtypeOfAnswers(const std::vector<std::string>& answers);
 
 }  // namespace warpsmith

@@ -96,6 +96,7 @@ void AddScore(CLI::App* app, Invocation* action) {
   score.app->add_option(
       "--tolerance", o.tolerance,
       "one number as rtol and atol; 1e-2 is the rule of KernelBench v0 (default: the task's)");
+  AddProtocol(score.app, &o.rules);
   AddHostCode(score.app, &o.host_code);
   score.app
       ->add_option("--depth", o.depth,
@@ -117,7 +118,7 @@ void AddScore(CLI::App* app, Invocation* action) {
   baselines.insert(baselines.end(), kCompiledBaselines.begin(), kCompiledBaselines.end());
   add_list("--against", o.against,
            "baselines to time in addition to eager PyTorch; eager alone compiles none (default: "
-           "compile)")
+           "compile, or eager with --protocol kernelbench)")
       ->check(CLI::IsMember(baselines));
   score.app->add_option("--device", o.device, "kind of device")
       ->check(CLI::IsMember(Texts(DeviceWords())))

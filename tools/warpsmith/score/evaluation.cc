@@ -44,8 +44,8 @@ class EvaluationPass {
     for (ScoreProblem& problem : sheet_.problems) {
       if (!problem.usable()) continue;
       const std::string context =
-          Sha256Hex(fmt::format("{} {} {} {}", sheet_.device, ToString(job_.depth), job_.baselines,
-                                MeaningText(*problem.task)));
+          Sha256Hex(fmt::format("{} {} {} {} {}", kEvaluationRules, sheet_.device,
+                                ToString(job_.depth), job_.baselines, MeaningText(*problem.task)));
       const size_t queued = items_.size();
       for (ScoreAnswer& answer : problem.answers)
         for (AnswerTurn& turn : answer.turns) {
@@ -75,7 +75,7 @@ class EvaluationPass {
               {.like = job_,
                .device = sheet_.device,
                .list = kCandidatesPerJob,
-               .key_prefix = "score:" + sheet_.name},
+               .key_prefix = fmt::format("score{}:{}", kEvaluationRules, sheet_.name)},
               {.notice = [&](const std::string& line) { waiting_ = line; },
                .stopped =
                    [&](Duration) {

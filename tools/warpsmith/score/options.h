@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "tools/warpsmith/commands.h"
+
 namespace warpsmith {
 
 struct ScoreOptions {
@@ -13,6 +15,7 @@ struct ScoreOptions {
   std::vector<uint64_t> levels;     // Empty means all levels, or 1 to 3 of a KernelBench clone.
   std::vector<std::string> chosen;  // These are numbers, ranges or names. Empty means all.
   bool exact_sizes = false;
+  ProtocolOptions rules;
   std::optional<double> tolerance;
   std::string host_code;  // If set, this replaces each task's `host_code`.
   std::string depth = "measure";
@@ -41,7 +44,7 @@ struct ScoreOptions {
   std::optional<int64_t> model_calls;
   std::optional<double> minutes;
 
-  std::vector<std::string> against = {"compile"};
+  std::vector<std::string> against;  // Empty means `compile`, except by KernelBench's protocol.
   std::string device = "auto";
   std::string coordinator;
   std::string out;  // Empty means scores/NAME.

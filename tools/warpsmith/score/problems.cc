@@ -14,7 +14,6 @@
 
 #include "common/base/parse.h"
 #include "common/lowering/problem_import.h"
-#include "common/model/outcomes/baselines.h"
 #include "common/model/tasks/task.h"
 #include "common/model/tensors/tolerance.h"
 #include "common/runtime/files.h"
@@ -25,6 +24,7 @@
 #include "common/wire/meaning.h"
 #include "tools/warpsmith/evaluation/answer_names.h"
 #include "tools/warpsmith/process/programs.h"
+#include "tools/warpsmith/shared_flags.h"
 #include "tools/warpsmith/tasks/data_sets.h"
 #include "tools/warpsmith/tasks/references.h"
 #include "tools/warpsmith/tasks/shipped_files.h"
@@ -123,10 +123,11 @@ Status Choose(const ScoreOptions& options, bool is_clone, std::vector<ScoreProbl
 }
 
 // Writes the problem's suite to `suite_file`. The task keeps the id that it has there.
-Status ImportProblem(ScoreProblem& problem, bool exact_sizes, const fs::path& suite_file) {
+Status ImportProblem(ScoreProblem& problem, const ProblemSettings& settings,
+                     const fs::path& suite_file) {
   ASSIGN_OR_RETURN(const std::string source, ReadTextFile(problem.file, kMaxProblemBytes));
   problem.digest = Sha256Hex(source);
-  ASSIGN_OR_RETURN(const std::string text, ImportOwnProblem(source, exact_sizes));
+  ASSIGN_OR_RETURN(const std::string text, ImportOwnProblem(source, settings));
   RETURN_IF_ERROR(WriteFileAtomically(suite_file, text, Sync::kNo));
   ASSIGN_OR_RETURN(Suite suite, LoadSuite(suite_file));
   problem.task = std::move(suite.tasks.front());
@@ -135,7 +136,8 @@ Status ImportProblem(ScoreProblem& problem, bool exact_sizes, const fs::path& su
 
 // Returns the suite files of the problems that became tasks.
 Result<std::vector<std::string>> ImportProblems(const std::vector<ScoreProblem*>& problems,
-                                                bool exact_sizes, const fs::path& folder) {
+                                                const ProblemSettings& settings,
+                                                const fs::path& folder) {
   std::atomic<size_t> next = 0;
   std::mutex mutex;  // It guards the four variables that follow.
   Display display(stderr);
@@ -145,7 +147,7 @@ Result<std::vector<std::string>> ImportProblems(const std::vector<ScoreProblem*>
   const auto import_some = [&] {
     for (size_t i = next++; i < problems.size(); i = next++) {
       const fs::path file = folder / fmt::format("{}.yaml", i);
-      const Status imported = ImportProblem(*problems[i], exact_sizes, file);
+      const Status imported = ImportProblem(*problems[i], settings, file);
       const std::scoped_lock lock(mutex);
       if (imported) {
         files.push_back(file);
@@ -219,6 +221,8 @@ Result<FoundProblems> FindProblems(const ScoreOptions& options) {
                   "--exact-sizes needs KernelBench problems; a suite has its own cases");
     ASSIGN_OR_RETURN(found.suite_file, FindSuiteFile(options.problems));
     ASSIGN_OR_RETURN(all, ProblemsInSuite(found.suite_file));
+    for (const ScoreProblem& problem : all)
+      RETURN_IF_ERROR(CheckFixedRules(options.rules, *problem.task));
   }
   RETURN_IF_ERROR(Choose(options, is_clone, std::move(all), found));
   return found;
@@ -232,7 +236,8 @@ Status PrepareProblems(const ScoreOptions& options, const std::string& suite_fil
   ASSIGN_OR_RETURN(const TempDirectory scratch, TempDirectory::Make("warpsmith-score"));
   std::vector<std::string> suites{suite_file};
   if (suite_file.empty()) {
-    ASSIGN_OR_RETURN(suites, ImportProblems(wanted, options.exact_sizes, scratch.path()));
+    ASSIGN_OR_RETURN(suites, ImportProblems(wanted, SettingsOf(options.rules, options.exact_sizes),
+                                            scratch.path()));
   }
   std::erase_if(wanted, [](const ScoreProblem* problem) { return !problem->task; });
   std::vector<const Task*> tasks;
@@ -251,7 +256,6 @@ Status PrepareProblems(const ScoreOptions& options, const std::string& suite_fil
     else if (std::ranges::count(CasesOf(task, kind), CaseRole::kTrain, &Case::role) == 0)
       problem->unusable = "it has no train case for the device " + sheet.device;
     task.id = problem->id;
-    task.precision = EqualPrecision(task.precision);
     SetTolerance(task, options.tolerance);
     task.host_code = ParseWord<HostCode>(options.host_code).value_or(task.host_code);
   }

@@ -70,6 +70,14 @@ bool ScoreProblem::MarkIfBadTask() {
   return false;
 }
 
+std::vector<Protocol> ProtocolsOf(const ScoreSheet& sheet) {
+  std::vector<Protocol> protocols;
+  for (const ScoreProblem& problem : sheet.problems)
+    if (problem.usable() && std::ranges::count(protocols, problem.task->protocol) == 0)
+      protocols.push_back(problem.task->protocol);
+  return protocols;
+}
+
 std::string ScoreSlug(std::string text) {
   std::ranges::replace_if(
       text, [](unsigned char c) { return std::isalnum(c) == 0 && c != '-'; }, '_');

@@ -13,6 +13,10 @@
 
 namespace warpsmith {
 
+// This is part of the key of each stored verdict. Raise it when an unchanged task is judged or
+// timed differently, so that earlier verdicts are not reused. Releases up to 0.7 have none.
+constexpr int kEvaluationRules = 2;
+
 // The part of an evaluation that the scores need.
 struct AnswerVerdict {
   std::string outcome = "infrastructure";  // This is an OutcomeName.
@@ -75,6 +79,7 @@ struct ScoreSheet {
   std::string name = {};                    // It names the model or the answers.
   std::string device = {};                  // This is a DeviceKind's word.
   std::vector<std::string> baselines = {};  // These are timed in addition to eager PyTorch.
+  std::string dtype = {};                   // If set, the problems are cast to it.
   std::optional<double> tolerance = {};     // Without it, each task keeps its own.
   Depth depth = Depth::kMeasure;
   std::vector<ScoreProblem> problems = {};
@@ -84,6 +89,9 @@ struct ScoreSheet {
   int64_t reused_answers = 0;
   int64_t reused_evaluations = 0;
 };
+
+// Returns the protocols of the usable problems, each once.
+[[nodiscard]] std::vector<Protocol> ProtocolsOf(const ScoreSheet& sheet);
 
 // Returns `text` as a name for a task or a folder.
 [[nodiscard]] std::string ScoreSlug(std::string text);

@@ -78,7 +78,7 @@ Json SettingsJson(const ScoreOptions& options, const ScoredModel& model) {
 
 // Returns a digest of what a verdict depends on besides the candidate.
 std::string VerdictContext(const std::string& device, const Task& task) {
-  return Sha256Hex(device + " " + MeaningText(task));
+  return Sha256Hex(fmt::format("{} {} {}", kEvaluationRules, device, MeaningText(task)));
 }
 
 struct SamplingState {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/model/devices/worker_parts.h"
+#include "common/model/outcomes/baselines.h"
 #include "common/model/tensors/tolerance.h"
 #include "common/runtime/files.h"
 #include "common/suite/text_file.h"
@@ -66,11 +67,13 @@ class ScoreCommand {
     sheet_.depth = ParseWord<Depth>(options_.depth).value_or(Depth::kMeasure);
     ASSIGN_OR_RETURN(FoundProblems found, FindProblems(options_));
     sheet_.problems = std::move(found.chosen);
-    for (const std::string& baseline : options_.against)
-      if (sheet_.depth != Depth::kVerify && baseline != "eager" &&
-          std::ranges::count(sheet_.baselines, baseline) == 0)
-        sheet_.baselines.push_back(baseline);
     RETURN_IF_ERROR(has_model() ? FindModel() : ReadGivenAnswers(found.left_out));
+    if (!has_model() && options_.rules.dtype.empty() && found.suite_file.empty()) {
+      ASSIGN_OR_RETURN(options_.rules.dtype, DtypeOfAnswers(options_.answers));
+    } else if (!has_model() && options_.rules.dtype.empty()) {
+      RETURN_IF_ERROR(CheckDtypeOfSuite());
+    }
+    sheet_.dtype = options_.rules.dtype;
     RETURN_IF_ERROR(MakeDirectories(out_));
     ASSIGN_OR_RETURN(lock_, LockDirectory(out_, "`warpsmith score`"));
     if (!model_.list_text.empty()) {
@@ -80,6 +83,7 @@ class ScoreCommand {
     cluster_.Configure(out_ / "cluster", model_.list_file);
     sheet_.device = cluster_.device();
     RETURN_IF_ERROR(PrepareProblems(options_, found.suite_file, sheet_));
+    ChooseBaselines();
     if (std::ranges::any_of(sheet_.problems, [](const ScoreProblem& problem) {
           return problem.usable() && NeedsDirectPart(*problem.task);
         }))
@@ -104,6 +108,32 @@ class ScoreCommand {
   [[nodiscard]] std::string Author() const {
     const bool has_both = !options_.agent.empty() && !model_.name.empty();
     return options_.agent + (has_both ? " with " : "") + model_.name;
+  }
+
+  void ChooseBaselines() {
+    std::vector<std::string> named = options_.against;
+    if (named.empty() && ProtocolsOf(sheet_) != std::vector{Protocol::kKernelbench})
+      named.emplace_back(kCompileBaseline);
+    for (const std::string& baseline : named)
+      if (sheet_.depth != Depth::kVerify && baseline != "eager" &&
+          std::ranges::count(sheet_.baselines, baseline) == 0)
+        sheet_.baselines.push_back(baseline);
+  }
+
+  // A suite's tasks cannot be cast, so they must already have the type that the answers expect.
+  Status CheckDtypeOfSuite() const {
+    ASSIGN_OR_RETURN(const std::string dtype, DtypeOfAnswers(options_.answers));
+    const auto has_dtype = [&](const InputSpec& input) {
+      return !IsFloating(input.dtype) || dtype == ToString(input.dtype);
+    };
+    for (const ScoreProblem& problem : sheet_.problems)
+      if (!dtype.empty() && !std::ranges::all_of(problem.task->inputs, has_dtype))
+        return Fail(
+            ErrorCode::kInvalidInput,
+            fmt::format("the answers' generation_config.yaml asks for {0}, but the task {1} "
+                        "has other inputs; import its problem with --dtype {0}",
+                        dtype, problem.id.value()));
+    return {};
   }
 
   void SetName(const std::string& name) {

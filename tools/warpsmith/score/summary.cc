@@ -257,6 +257,10 @@ Json ToleranceJson(const ScoreSheet& sheet) {
       for (const OutputSpec& output : problem.task->outputs)
         if (output.rtol > 0) rtols.insert(output.rtol);
   const std::string own = rtols.empty() ? "" : fmt::format(" (rtol {:g})", fmt::join(rtols, ", "));
+  if (const auto protocols = ProtocolsOf(sheet);
+      !protocols.empty() && std::ranges::count(protocols, Protocol::kWarpsmith) == 0)
+    return {{"value", nullptr},
+            {"text", fmt::format("rtol = atol = {:g}", fmt::join(rtols, " or "))}};
   return {{"value", nullptr},
           {"text", "each task's own" + own + "; KernelBench v0 uses --tolerance 1e-2"}};
 }
@@ -290,7 +294,8 @@ ScoreResult Summarize(const ScoreSheet& sheet, size_t samples) {
                        .missing_answers = all.missing,
                        .infrastructure_failures = all.failures,
                        .spent = all.spent,
-                       .all = all.Row("")};
+                       .all = all.Row(""),
+                       .protocols = ProtocolsOf(sheet)};
   Json score{{"name", sheet.name}, {"device", sheet.device}, {"device_name", summary.device}};
   score.update(LevelJson(all, baselines, ks));
   Json by_level = Json::object();
@@ -299,6 +304,8 @@ ScoreResult Summarize(const ScoreSheet& sheet, size_t samples) {
     if (levels.size() <= kMaxPublishedLevels) summary.levels.push_back(tally.Row(level));
   }
   score["levels"] = std::move(by_level);
+  score["protocols"] = ToJson(summary.protocols);
+  score["dtype"] = sheet.dtype.empty() ? Json() : Json(sheet.dtype);
   score["tolerance"] = ToleranceJson(sheet);
   score["depth"] = ToString(sheet.depth);
   score["reused"] = {{"answers", sheet.reused_answers}, {"evaluations", sheet.reused_evaluations}};

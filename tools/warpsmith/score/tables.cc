@@ -1,6 +1,7 @@
 #include "tools/warpsmith/score/tables.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <array>
 #include <utility>
@@ -100,9 +101,12 @@ std::string ScoreText(const Json& score) {
   LevelRows rows;
   for (const auto& level : score["levels"].items()) rows.emplace_back(level.key(), &level.value());
   if (rows.size() > 1) rows.emplace_back("all", &score);
+  const auto protocols = score["protocols"].get<std::vector<std::string>>();
   std::string text = fmt::format(
-      "{} on {}, at equal precision, with 95% confidence intervals\nTolerance: {}\n\n{}{}\n{}",
+      "{} on {}, with 95% confidence intervals\nProtocol: {}{}\nTolerance: {}\n\n{}{}\n{}",
       score["name"].get<std::string>(), score["device_name"].get<std::string>(),
+      protocols.empty() ? "none" : fmt::format("{}", fmt::join(protocols, " and ")),
+      score["dtype"].is_null() ? "" : ", cast to " + score["dtype"].get<std::string>(),
       score["tolerance"]["text"].get<std::string>(), FailuresByCause(score["results"]),
       CorrectnessTable(score, rows), score["depth"] == "verify" ? "" : SpeedTable(score, rows));
   if (const Json& reused = score["reused"]; reused["answers"] != 0 || reused["evaluations"] != 0)

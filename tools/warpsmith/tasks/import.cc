@@ -15,6 +15,7 @@
 #include "common/suite/text_file.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/process/programs.h"
+#include "tools/warpsmith/shared_flags.h"
 #include "tools/warpsmith/subcommand.h"
 
 namespace warpsmith {
@@ -51,6 +52,8 @@ Result<int> RunImport(const ImportOptions& options) {
   pass("--kernel", {options.kernel});
   pass("--to", {options.solution});
   pass("--ops", {options.ops});
+  pass("--protocol", {options.rules.protocol});
+  pass("--dtype", {options.rules.dtype});
   if (options.lint) {
     ASSIGN_OR_RETURN(const std::string oracle, OwnProgram("warpsmith-oracle"));
     pass("--lint", {oracle});
@@ -107,10 +110,8 @@ void AddImport(CLI::App* app, Invocation* action) {
   importing.app->add_option(
       "--tolerance", i.tolerance,
       "one number as rtol and atol; 1e-2 is the rule of KernelBench v0 (default: by dtype)");
-  importing.app
-      ->add_option("--ops", i.ops,
-                   "whether PyTorch may compute steps of a solution (default: allowed)")
-      ->check(CLI::IsMember({"allowed", "none"}));
+  AddProtocol(importing.app, &i.rules);
+  AddOps(importing.app, &i.ops);
   importing.app->add_flag("--lint", i.lint,
                           "also leave out the tasks that fail the lint on the host");
   auto* kernel =

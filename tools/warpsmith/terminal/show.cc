@@ -18,6 +18,7 @@
 #include "common/model/outcomes/profile_text.h"
 #include "common/model/outcomes/resized_cases.h"
 #include "common/model/outcomes/unsupported.h"
+#include "common/model/tasks/protocol.h"
 #include "common/model/tasks/task.h"
 #include "tools/warpsmith/evaluation/explain.h"
 #include "tools/warpsmith/evaluation/kernels.h"
@@ -178,9 +179,10 @@ std::string LibraryText(const Evaluation& evaluation) {
 std::string ShowEvaluation(const JudgedCandidate& judged) {
   const Evaluation& evaluation = judged.evaluation;
   std::string text = fmt::format(
-      "{}\ntask {}, device {}, depth {}{}\n", Describe(evaluation.outcome), evaluation.task.value(),
-      DeviceName(evaluation.device), ToString(evaluation.depth),
-      evaluation.host_code == HostCode::kDirect ? ", host code direct" : "");
+      "{}\ntask {}, device {}, depth {}{}{}\n", Describe(evaluation.outcome),
+      evaluation.task.value(), DeviceName(evaluation.device), ToString(evaluation.depth),
+      evaluation.host_code == HostCode::kDirect ? ", host code direct" : "",
+      ProtocolClause(evaluation.protocol));
   if (evaluation.failed_on) text += "failed on: " + TrialText(*evaluation.failed_on) + "\n";
   text += ShowNotes(evaluation);
   const Outcome timed = WithTimingsAtAnySizes(evaluation.outcome);

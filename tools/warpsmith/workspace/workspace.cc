@@ -82,9 +82,11 @@ Result<WorkspaceProblem> LoadWorkspaceProblem(const WorkspaceOptions& options) {
   if (options.words.size() != (is_suite ? 2 : 1))
     return Fail(ErrorCode::kInvalidInput, "write SUITE TASK DIR, or PROBLEM DIR");
   if (is_record && (options.eval.exact_sizes || options.eval.tolerance ||
-                    !options.eval.ops.empty() || !options.eval.host_code.empty()))
+                    !options.eval.ops.empty() || !options.eval.host_code.empty() ||
+                    !options.eval.rules.protocol.empty() || !options.eval.rules.dtype.empty()))
     return Fail(ErrorCode::kInvalidInput,
-                "a record fixes the sizes, the tolerance, --ops and --host-code");
+                "a record fixes the sizes, the tolerance, --ops and --host-code, "
+                "and also --protocol and --dtype");
   if (is_record) return ProblemOfRecord(is_optimized ? given / "kernel.json" : given);
 
   EvalOptions eval = options.eval;
@@ -182,7 +184,7 @@ Result<int> RunWorkspace(const WorkspaceOptions& options) {
   if (std::filesystem::exists(folder, error) &&
       !(std::filesystem::is_directory(folder, error) && std::filesystem::is_empty(folder, error)))
     return Fail(ErrorCode::kInvalidInput, folder.string() + " exists already; name a new folder");
-  RETURN_IF_ERROR(CheckBaselines(options.eval.against));
+  RETURN_IF_ERROR(CheckBaselines(BaselinesFor({}, options.eval.against)));
   ASSIGN_OR_RETURN(WorkspaceProblem problem, LoadWorkspaceProblem(options));
   ASSIGN_OR_RETURN(const DeviceFacts device, WorkspaceDevice(options.eval));
   if (CasesOf(problem.task, device.kind).empty())
@@ -193,9 +195,12 @@ Result<int> RunWorkspace(const WorkspaceOptions& options) {
                              .evaluations = options.evaluations,
                              .queries = {kAgentQueries.begin(), kAgentQueries.end()},
                              .times_holdout = true};
-  WorkspaceRecord record{problem.task,          MainFileOf(settings.form),
-                         ToString(device.kind), options.eval.coordinator,
-                         options.eval.against,  options.evaluations};
+  WorkspaceRecord record{problem.task,
+                         MainFileOf(settings.form),
+                         ToString(device.kind),
+                         options.eval.coordinator,
+                         BaselinesFor(problem.task, options.eval.against),
+                         options.evaluations};
   const std::string scoring = ChooseOpponent(options.eval.suite, record);
   settings.opponent = OpponentTitle(record.opponent);
   if (record.opponent) settings.opponent_note = record.opponent->note;
@@ -216,11 +221,12 @@ Result<int> RunWorkspace(const WorkspaceOptions& options) {
   files["attempts.log"] = "";
   RETURN_IF_ERROR(WriteWorkspaceFiles(folder, files));
   RETURN_IF_ERROR(WriteStdout(fmt::format(
-      "wrote the workspace {0} for task {1}\n{4}Start an agent there with this prompt:\n\n{2}\n\n"
+      "wrote the workspace {0} for task {1}{5}\n{4}Start an agent there with this "
+      "prompt:\n\n{2}\n\n"
       "Afterwards, `warpsmith attempt best {0}` prints its best kernel.\nThe digest of its task "
       "and settings is {3}.\n",
-      folder.string(), problem.task.id.value(), workspace.prompt, record.digest,
-      scoring + modules)));
+      folder.string(), problem.task.id.value(), workspace.prompt, record.digest, scoring + modules,
+      ProtocolClause(problem.task.protocol))));
   return 0;
 }
 
@@ -256,10 +262,13 @@ void AddWorkspace(CLI::App* app, Invocation* action) {
   command->add_flag("--exact-sizes", eval.exact_sizes, "use a problem's own sizes on the host too");
   command->add_option("--tolerance", eval.tolerance,
                       "one number as rtol and atol (default: the task's)");
-  command->add_option("--ops", eval.ops, "whether PyTorch may compute steps (default: the task's)")
-      ->check(CLI::IsMember({"allowed", "none"}));
+  AddProtocol(command, &eval.rules);
+  AddOps(command, &eval.ops);
   AddHostCode(command, &eval.host_code);
-  command->add_option("--against", eval.against, "also time these baselines: compile,max-autotune")
+  command
+      ->add_option(
+          "--against", eval.against,
+          "also time these baselines: compile,max-autotune (default: the protocol's; eager: none)")
       ->delimiter(',')
       ->allow_extra_args(false);
   command->add_option("--device", eval.device, "device to evaluate on")

@@ -25,7 +25,6 @@ namespace fs = std::filesystem;
 
 constexpr int kWorkspaceFormat = 1;
 constexpr const char* kWorkspaceFile = "workspace.json";
-constexpr const char* kDefinitionFile = ".warpsmith/definition.json";
 constexpr const char* kDigestFile = ".warpsmith/digest";
 
 // Later names sort after earlier ones.

@@ -25,6 +25,8 @@
 
 namespace warpsmith {
 
+constexpr const char* kDefinitionFile = ".warpsmith/definition.json";
+
 struct WorkspaceRecord {
   Task task;
   std::string main_file;

@@ -27,4 +27,5 @@
 #include "warpsmith_torch/checks.h"
 #include "warpsmith_torch/dispatch.h"
 #include "warpsmith_torch/functions.h"
+#include "warpsmith_torch/libraries.h"
 #include "warpsmith_torch/streams.h"

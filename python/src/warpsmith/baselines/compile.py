@@ -19,6 +19,8 @@ and autotune_at_compile_time.
 
 Both compile static shapes, keep the weights as inputs without freezing, and fold the same constants.
 """
+import ast
+import copy
 import fcntl
 import os
 import pathlib
@@ -73,6 +75,30 @@ extern "C" [[gnu::visibility("hidden")]] void __wrap_GOMP_parallel(void (*body)(
 """
 
 
+def _assigns(statement: ast.stmt, names: list[str]) -> bool:
+    targets = statement.targets if isinstance(statement, ast.Assign) else []
+    return any(isinstance(target, ast.Name) and target.id in names for target in targets)
+
+
+def split_at_constants(reference: str, names: list[str]) -> str:
+    """Returns the text with a function `warpsmith_constants`, which returns the named variables.
+
+    `reference` then takes them as further parameters, as in evaluator/oracle/reference_graphs.h.
+    """
+    if not names:
+        return reference
+    module = ast.parse(reference)
+    [call] = [f for f in module.body if isinstance(f, ast.FunctionDef) and f.name == "reference"]
+    build = copy.deepcopy(call)
+    last = max(i for i, statement in enumerate(call.body) if _assigns(statement, names))
+    build.name, build.returns = "warpsmith_constants", None
+    build.body[last + 1 :] = ast.parse(f"return [{', '.join(names)}]").body
+    call.body = [statement for statement in call.body if not _assigns(statement, names)]
+    call.args.args[:0] = [ast.arg(name, ast.Name("Tensor")) for name in names]
+    module.body.append(build)
+    return ast.unparse(module)
+
+
 def record(torch, order):
     """The reference as a graph of operations, and tensors like those that it will be called with."""
     unit = torch.jit.CompilationUnit()
@@ -80,7 +106,8 @@ def record(torch, order):
     vars(operators).update({name: value for name, value in vars(torch).items() if isinstance(value, torch.dtype)},
                            __getattr__=lambda name: getattr(torch.ops.aten, name))
     known_names = {"torch": operators, "Tensor": torch.Tensor}
-    unit.define(order["reference"] + "\n", known_names.get)
+    constants = order.get("constants", [])
+    unit.define(split_at_constants(order["reference"], constants) + "\n", known_names.get)
     function = unit.reference
     present = [t for t in order["inputs"] if not t.get("absent")]
     tensors = [torch.empty(t["shape"], dtype=getattr(torch, t["dtype"]), device=order["device"]) if "strides" not in t
@@ -89,16 +116,21 @@ def record(torch, order):
     names = [t["name"] for t in present]
     omitted = {t["name"]: None for t in order["inputs"] if t.get("absent")}
 
-    def call(*given):
-        known = {**order["numbers"], **omitted, **dict(zip(names, given))}
+    built = {}
+
+    def call(*given, function=function):
+        known = {**order["numbers"], **omitted, **dict(zip(names, given)), **built}
         types = {"float": float, "bool": bool}
         return function(*(types.get(str(a.type), lambda same: same)(known[a.name])
                           for a in function.schema.arguments))
 
     from torch.fx.experimental.proxy_tensor import make_fx
     with torch.no_grad(), torch.jit.optimized_execution(False):
+        if constants:  # The package holds them, and reads them as torch.compile reads a module's buffers.
+            built.update(zip(constants, call(*tensors, function=unit.warpsmith_constants)))
         # Composite operations stay whole, as under Dynamo, so that Inductor decomposes them in its own way.
-        graph = make_fx(call, tracing_mode="fake", pre_dispatch=True)(*tensors)
+        graph = make_fx(lambda *given: call(*given), tracing_mode="fake", pre_dispatch=True,
+                        _allow_non_fake_inputs=bool(constants))(*tensors)
     use_python_overloads(torch, graph)
     return graph, tuple(tensors)
 

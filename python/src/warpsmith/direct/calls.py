@@ -14,6 +14,7 @@ from torch.utils import _pytree as pytree
 
 from warpsmith.direct.weights import build_with_weights
 from warpsmith.importer.binding import Binding, Source
+from warpsmith.importer.casts import cast_module, cast_tensors
 from warpsmith.importer.instance import state_of
 from warpsmith.importer.operations import FLOAT8
 from warpsmith.importer.solution_entry import construct, module_type, provide_reference
@@ -80,7 +81,7 @@ class _Problem:
         self._init_arguments = self._names["get_init_inputs"]()
         self._model = self._construct(self._names["Model"])
         self._state = state_of(self._model)
-        given = self._names["get_inputs"]()
+        given = cast_tensors(self._names["get_inputs"](), self._binding.dtype)
         self._by_keyword = isinstance(given, Mapping)
         self._given = pytree.tree_map_with_path(self._kept, labelled(self._model, given))
         self.arguments = {source.name for source in self._binding.arguments.values()}
@@ -135,7 +136,7 @@ class Solution(_Problem):
             weights = self._weights(tensors)
             initial = {path: self._state[path] for path in weights}
             built = build_with_weights(lambda: self._construct(self._type), initial, weights)
-            self._module = built.to(self._device)
+            self._module = cast_module(built.to(self._device), self._binding.dtype)
 
             def task_weight(path: str, tensor: Any) -> Any:
                 return weights.get(path, tensor).to(self._device, copy=True).reshape(tensor.shape)
@@ -171,6 +172,9 @@ class _InFloat64(EagerMode):
 
 class Reference(_Problem):
     """The problem's Model. It computes in fp64 if a set has that type in place of the task's."""
+
+    def _construct(self, model_type: Any) -> Any:
+        return cast_module(super()._construct(model_type), self._binding.dtype)
 
     def bind(self, tensors: Tensors) -> Call:
         specs = [buffer["spec"] for buffer in self._request["buffers"]]

@@ -111,6 +111,8 @@ class Case:
         given = {**tensors, **{name: tensors[name].clone() for name in names}}
         call, outputs = self._callee.bind(given), [given[name] for name in self._outputs]
         log = OperatorLog()
+        if self._program["ops"] == "libraries":
+            log.watch_activations([*before.values(), *(given[name] for name in names)])
         for number in range(_WARM_UP_CALLS):
             with log:
                 for name in names:
@@ -126,6 +128,12 @@ class Case:
         if self._program["ops"] == "none" and (used := log.computing_operators()):
             raise Refusal(
                 "cheat", f"the task has `ops: none`, which forbids the operator {used[0]}"
+            )
+        if used := log.operators_on_activations:
+            raise Refusal(
+                "cheat",
+                f"the task has `ops: libraries`, which allows the operator {used[0]} only on "
+                "weights and constants",
             )
         # A solution may leave an edge case to PyTorch.
         is_scored = self._request["calls"] > 1

@@ -2,7 +2,8 @@
 
 A solution's kernels are invisible here, because any library may launch them. The operators of its
 warm-up calls are therefore logged, and repeated alone on other memory. The solution falls back to
-PyTorch if that gives the same result, also with a copy in place of each kernel.
+PyTorch if that gives the same result, also with a copy in place of each kernel, or if one of the
+operators gives it before a kernel that only undoes a later change.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ import torch
 from torch.multiprocessing.reductions import StorageWeakRef
 from torch.utils._pytree import tree_leaves, tree_map_only
 
+from warpsmith.direct.weight_operators import WeightMemory
 from warpsmith.importer.weights import close
 from warpsmith.recorder.steps import MOVEMENT, name_of
 from warpsmith.recorder.tracer import EagerMode
@@ -57,6 +59,11 @@ def _is_plain(value: Any) -> bool:
     return is_tensor and value.layout == torch.strided and not value.is_meta
 
 
+def _holds(tensor: Any, result: Any) -> bool:
+    alike = [(one.dtype, one.device, one.numel()) for one in (tensor, result)]
+    return alike[0] == alike[1] and bool(close(result, tensor.reshape(result.shape), _TOLERANCE))
+
+
 class OperatorLog(EagerMode):
     """Create it before a module's first call, and keep it entered until its last one."""
 
@@ -69,6 +76,16 @@ class OperatorLog(EagerMode):
         self._real: dict[Any, Any] = {}  # This is the memory that the last call has used.
         self._repeated: dict[Any, Any] = {}
         self._copyable: list[Any] = []
+        self._weights: WeightMemory | None = None
+        self.operators_on_activations: list[str] = []
+
+    def watch_activations(self, arguments: Sequence[Any]) -> None:
+        """From now on, the log notes the operators that compute on more than weights."""
+        given = {_View.of(argument).storage for argument in arguments}
+        checksums = {key: value for key, (_, value) in self._existing.items() if key not in given}
+        self._weights = WeightMemory(
+            checksums, lambda tensor: (_View.of(tensor).storage, _checksum(_whole(tensor)))
+        )
 
     def begin_last_call(self) -> None:
         self._last_call = len(self._steps)
@@ -89,16 +106,25 @@ class OperatorLog(EagerMode):
             )
             with self:
                 return operator.redispatch(torch._C.DispatchKeySet(key), *args, **kwargs)
+        weights = self._weights if all(map(_is_plain, tensors)) else None
+        # A constant from the host, as `torch.tensor` makes it, is known from here on.
+        is_literal = operator is torch.ops.aten.lift_fresh.default
+        on_weights = weights is not None and (is_literal or weights.holds(tensors))
         result = operator(*args, **kwargs)
         results = [leaf for leaf in tree_leaves(result) if isinstance(leaf, torch.Tensor)]
         if not results or not all(map(_is_plain, tensors + results)):
             return result
+        # `set_` makes a tensor without data into a view of any memory.
+        if weights is not None and on_weights and "set_" not in operator.__name__:
+            weights.add(results)
         if self._last_call is not None:
             self._real |= {_View.of(tensor).storage: tensor for tensor in tensors + results}
         is_layout = operator.is_view or torch.Tag.inplace_view in operator.tags
         if not is_layout and not any(word in operator.__name__ for word in _BOOKKEEPING):
             arguments = tree_map_only(torch.Tensor, _View.of, (args, kwargs))
             self._steps.append((operator, arguments, list(map(_View.of, results))))
+            if weights is not None and not on_weights and name_of(operator) not in MOVEMENT:
+                self.operators_on_activations.append(name_of(operator))
         elif operator is torch.ops.aten.lift_fresh.default and not result.is_cuda:
             self._repeated[_View.of(result).storage] = _whole(result).clone()
         return result
@@ -112,6 +138,8 @@ class OperatorLog(EagerMode):
         for argument, values in arguments:
             view = _View.of(argument)
             view.on(self._repeated.setdefault(view.storage, self._zeros(view))).copy_(values)
+        is_trivial = not any(result.double().any() for result in results)
+        pending = list(results)  # No operator of the last call has given these results yet.
         try:
             for number, (operator, operands, written) in enumerate(self._steps):
                 if number == self._last_call and self.computing_operators():
@@ -122,11 +150,13 @@ class OperatorLog(EagerMode):
                     data = self._repeated.setdefault(view.storage, self._zeros(view))
                     view.on(data).copy_(tensor)
                     self._copyable += [data] if self._copyable else []
+                    if self._copyable:
+                        pending = [one for one in pending if not _holds(tensor, one)]
         except (RuntimeError, IndexError, ValueError):  # An operator needs a kernel's result.
             return False
         pairs = [(result, self._tensor(_View.of(result))) for result in results]
-        is_trivial = not any(result.double().any() for result in results)
-        return not is_trivial and all(close(one, other, _TOLERANCE) for one, other in pairs)
+        is_same = not pending or all(close(one, other, _TOLERANCE) for one, other in pairs)
+        return is_same and not is_trivial
 
     @staticmethod
     def _zeros(view: _View) -> Any:

@@ -3,6 +3,9 @@
 The host code itself never runs here, so a call does the work that was timed and needs no nvcc. A
 program is the member `program` of `warpsmith eval --compile-for RECORD --json`. Its plan is a
 ResolvedPlan of schema/plan.capnp, and holds for one set of shapes.
+
+Each call also repeats the plan's setup steps. A write through `.data` leaves a tensor's version
+unchanged, so a cache of their results could not tell when a weight has changed.
 """
 
 from __future__ import annotations
@@ -15,6 +18,7 @@ from typing import Any
 
 import torch
 
+from warpsmith.execution import library_calls
 from warpsmith.execution.plan import CompiledKernels, Launch, plain_mode
 
 _POINTER_BYTES, _ALIGNMENT = 8, 16
@@ -119,7 +123,9 @@ def _operand(given: Mapping[str, Any], buffers: _Buffers) -> Any:
     return found[0] if kind == single else found
 
 
-def _call_operator(call: Mapping[str, Any], buffers: _Buffers) -> None:
+def _operator_results(call: Mapping[str, Any], buffers: _Buffers) -> Any:
+    if call["name"] == library_calls.CUDNN_CONVOLUTION:
+        return library_calls.cudnn_convolution([_operand(v, buffers) for v in call["arguments"]])
     name, _, overload = call["name"].partition(".")
     operator = getattr(getattr(torch.ops.aten, name), overload or "default")
     declared = [argument.name for argument in operator._schema.arguments]
@@ -129,7 +135,15 @@ def _call_operator(call: Mapping[str, Any], buffers: _Buffers) -> None:
     if operands.get("training") or operands.get("use_input_stats"):
         # A normalization would update these inputs, and its result does not depend on them.
         operands |= dict.fromkeys(operands.keys() & {"running_mean", "running_var"})
-    made = operator(**operands)
+    on_cpu = buffers.device.type == "cpu"
+    made = library_calls.product_on_cpu(call["name"], operands) if on_cpu else None
+    return operator(**operands) if made is None else made
+
+
+def _call_operator(call: Mapping[str, Any], buffers: _Buffers) -> None:
+    # Programs of releases up to 0.7 have no `math`.
+    with library_calls.math_mode(call.get("math", {}), buffers.device):
+        made = _operator_results(call, buffers)
     for result, view in zip(
         [made] if torch.is_tensor(made) else made, call["results"], strict=True
     ):

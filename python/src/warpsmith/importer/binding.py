@@ -11,7 +11,7 @@ import ast
 import json
 import operator
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from warpsmith.importer.problem import Problem
@@ -72,7 +72,10 @@ class Binding:
     """`sizes` maps each of the problem's sizes that varies to the dimension that sets it.
 
     With `literal_sizes`, these sizes include the integers in `get_inputs` and `get_init_inputs`.
-    With `evaluation`, the module is in evaluation mode.
+    With `evaluation`, the module is in evaluation mode. `Model.forward` changes the arguments
+    whose labels are in `overwritten`, and does not return them. With `idle_draws`, it draws random
+    numbers that change no output. With `dtype`, the module is cast to that type after its
+    construction, and so are its floating-point arguments.
     """
 
     sizes: dict[str, str]
@@ -81,6 +84,10 @@ class Binding:
     arguments: dict[str, Source]
     state: dict[str, Source]
     outputs: list[str]
+    dtype: str | None = None
+    overwritten: list[str] = field(default_factory=list)
+    idle_draws: bool = False
+    times_weights: bool = False  # A solution's work on weights stays in the timed region.
 
     @classmethod
     def of(cls, problem: Problem, task: Mapping[str, Any]) -> Binding:
@@ -102,6 +109,9 @@ class Binding:
                 if name not in given
             },
             outputs=list(task["outputs"]),
+            dtype=problem.dtype,
+            overwritten=task["overwritten"],
+            idle_draws=problem.has_idle_draws,
         )
 
     @classmethod
@@ -118,6 +128,10 @@ class Binding:
                 arguments=_read(data["arguments"]),
                 state=_read(data["state"]),
                 outputs=list(data["outputs"]),
+                dtype=data.get("dtype"),
+                overwritten=list(data.get("overwritten", [])),
+                idle_draws=bool(data.get("idle_draws")),
+                times_weights="times_weights" in data,
             )
         except (AttributeError, KeyError, TypeError, ValueError) as why:
             reason = f"{why} is missing" if isinstance(why, KeyError) else str(why)
@@ -134,12 +148,16 @@ class Binding:
                 "arguments": _written(self.arguments),
                 "state": _written(self.state),
                 "outputs": self.outputs,
+                **({"dtype": self.dtype} if self.dtype else {}),
+                **({"overwritten": self.overwritten} if self.overwritten else {}),
+                **({"idle_draws": True} if self.idle_draws else {}),
+                **({"times_weights": True} if self.times_weights else {}),
             }
         )
 
     def problem(self, source: str, dims: Mapping[str, int]) -> tuple[Problem, dict[str, int]]:
         """Returns the parsed problem, and the sizes to build it with for a case. Nothing is run."""
-        problem = Problem(source, "problem.py", evaluation=self.evaluation)
+        problem = Problem(source, "problem.py", evaluation=self.evaluation, dtype=self.dtype)
         if self.literal_sizes:
             problem.name_literal_sizes()
         return problem, {size: dims[dim] for size, dim in self.sizes.items()}

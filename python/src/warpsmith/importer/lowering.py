@@ -21,6 +21,12 @@ _RESERVED |= {"torch", "reference", "float", "int"}
 _MAX_LITERAL_ELEMENTS = 256
 _SYMBOLIC = (torch.SymInt, torch.SymFloat, torch.SymBool)
 _NARROWEST_WIDENED = {torch.float32, torch.complex64}
+_ZEROS_FOR_DRAWS = {
+    torch.ops.aten.rand.default: torch.ops.aten.zeros.default,
+    torch.ops.aten.randn.default: torch.ops.aten.zeros.default,
+    torch.ops.aten.rand_like.default: torch.ops.aten.zeros_like.default,
+    torch.ops.aten.randn_like.default: torch.ops.aten.zeros_like.default,
+}
 
 Line = list[Any]
 
@@ -52,6 +58,10 @@ def _storage(node: Any) -> int:
     return int(node.meta["val"].untyped_storage()._cdata)
 
 
+def _writes_element(node: Any) -> bool:
+    return getattr(written(node), "target", None) is operator.getitem
+
+
 def _is_whole_input(output: Any, given: Any) -> bool:
     one, other = output.meta["val"], given.meta["val"]
     return _storage(output) == _storage(given) and all(
@@ -62,6 +72,24 @@ def _is_whole_input(output: Any, given: Any) -> bool:
             strict=True,
         )
     )
+
+
+def _out_of_place(node: Any, given: Any) -> Any:
+    """Returns the operation that computes what `node` writes into the whole of `given`, or None.
+
+    The result is None unless `given` has no view and no later use, which would see the write.
+    """
+    if torch.Tag.pointwise not in node.target.tags or node.args[0] is not given:
+        return None
+    for user in given.users:
+        returns = getattr(getattr(user.target, "_schema", None), "returns", None)
+        if user is not node and (user > node or not returns or returns[0].alias_info):
+            return None
+    # Another dtype among the operands would promote the result.
+    if any(n.meta["val"].dtype != given.meta["val"].dtype for n in node.all_input_nodes):
+        return None
+    packet = getattr(torch.ops.aten, node.target.overloadpacket.__name__.removesuffix("_"), None)
+    return getattr(packet, node.target._overloadname, None)
 
 
 def literal(tensor: Any, emitter: Any) -> Line:
@@ -114,6 +142,8 @@ class Lowering:
         self.names: dict[Any, str] = {}
         # The reference may change these placeholders without returning them, and then uses a copy.
         self.scratch: set[Any] = set()
+        self.overwritten: list[str] = []  # These are the names of those that it does change.
+        self.zero_draws = False  # If set, `rand` and `randn` return zeros.
         self.lines: list[Line] = []
         self.sources: list[str] = []
         self.operations: list[Any] = []
@@ -127,6 +157,7 @@ class Lowering:
     def emit(self, scalars: dict[float, str], symbol: Callable[[Any], str] = str) -> None:
         """Fills `lines`. `scalars` names floats by value, and `symbol` prints a symbolic size."""
         inputs = [node for node in self.names if self._is_tensor(node)]
+        self._avoid_copies(inputs)
         # Rounding to fp8 is part of what a reference computes, so it stays in fp64. The exception
         # is a cast into an input, which the fp64 reference receives in fp64.
         changed = {written(node) for node in self.nodes}
@@ -145,6 +176,36 @@ class Lowering:
                 raise Unusable(why.kind, located(str(why), node.meta.get("source", ""))) from None
         self._emit_return(inputs)
 
+    def _avoid_copies(self, inputs: list[Any]) -> None:
+        """Makes the first write to a scratch input out of place, because a copy would be timed."""
+        first_writers = {written(node): node for node in reversed(self.nodes)}
+        for given in inputs:
+            if given not in self.scratch or given not in first_writers:
+                continue
+            if any(_is_whole_input(output, given) for output in self.outputs):
+                continue
+            self.overwritten.append(self.names[given])
+            node = first_writers[given]
+            node.target = _out_of_place(node, given) or node.target
+
+    def constants(self) -> list[str]:
+        """Returns the emitted variables that hold marked constants, unless a call changes them."""
+        kept = {node for node in self.nodes if node.meta.get("constant")}
+        while True:
+            changed = {written(node) for node in self.nodes if node not in kept}
+            # An element of a tuple has no variable, so every call computes it again.
+            changed |= {written(node) for node in kept if _writes_element(node)}
+            dropped = {
+                node
+                for node in kept
+                if node in changed or not kept.issuperset(node.all_input_nodes)
+            }
+            if not dropped:
+                break
+            kept -= dropped
+        names = {self.names[node] for node in kept if self._is_tensor(node)}
+        return [line[0] for line in self.lines if line[0] in names]
+
     def _add(self, node: Any, name: str, pieces: Line) -> None:
         self.names[node] = unique_name(name, self._taken)
         self.lines.append([self.names[node], " = ", *pieces])
@@ -159,6 +220,8 @@ class Lowering:
             return
         if getattr(node.target, "namespace", "") != "aten":
             raise Unusable("operation", f"`{node.target}` is not a built-in ATen operation")
+        if self.zero_draws:
+            node.target = _ZEROS_FOR_DRAWS.get(node.target, node.target)
         name = node.target.overloadpacket.__name__
         if name in SAME:
             self.names[node] = self.names[node.args[0]]

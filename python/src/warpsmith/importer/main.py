@@ -21,7 +21,7 @@ import tempfile
 import time
 import warnings
 
-from warpsmith.importer import sandbox
+from warpsmith.importer import casts, protocols, sandbox
 from warpsmith.importer.paths import located
 
 BAD_INPUT, MISSING, USED_UP = 2, 3, 5  # as `warpsmith --help` has them
@@ -48,7 +48,7 @@ def natural(path):
 
 def files_of(path, format):
     from warpsmith.importer.definition_files import definitions_in
-    return path.rglob("*.py") if format == "kernelbench" else definitions_in(path, format == "sol-execbench")
+    return path.rglob("*.[pP][yY]") if format == "kernelbench" else definitions_in(path, format == "sol-execbench")
 
 
 def unpacked(text, out):
@@ -98,7 +98,8 @@ def one(file, name, member, given):
     from warpsmith.importer import check, definitions, kernelbench, modules, source_file, suite_text, task, tracing
 
     def kernelbench_entry(source, folder):
-        made = kernelbench.task_of(source, file.name, evaluation=given.eval, exact_sizes=given.exact_sizes)
+        made = kernelbench.task_of(source, file.name, evaluation=given.eval, exact_sizes=given.exact_sizes,
+                                   protocol=given.protocol, dtype=given.dtype)
         tags = [given.format, re.sub(r"[^A-Za-z0-9_-]+", "_", folder)]
         return suite_text.entry(with_settings(made, given) | {"id": name, "tags": tags})
 
@@ -158,6 +159,20 @@ def lint_errors(oracle, suite):
     return {one["task"].partition("/")[2]: one["text"] for one in reversed(errors)}
 
 
+def fine_at_own_sizes(oracle, entries, scratch):
+    """Returns the names of the tasks whose host cases are reduced, and whose GPU cases pass the lint on the host."""
+    import yaml
+
+    from warpsmith.importer import suite_text
+    tasks = yaml.safe_load(suite_text.suite("own", entries, "warpsmith import"))["tasks"]
+    tasks = [task | {"cases": {"host": {"train": task["cases"]["gpu"]["train"]}}} for task in tasks
+             if task["cases"].get("gpu", {}).get("train") not in (None, task["cases"]["host"]["train"])]
+    if not tasks:
+        return set()
+    write(scratch / "own.yaml", yaml.safe_dump({"suite": "own", "tasks": tasks}, sort_keys=False))
+    return {str(task["id"]) for task in tasks} - lint_errors(oracle, scratch / "own.yaml").keys()
+
+
 def write_suite(given, scratch):
     from warpsmith.importer import problem_sets, suite_text
     inputs, rows, output = [], {}, given.out
@@ -192,8 +207,12 @@ def write_suite(given, scratch):
     if entries:
         save()
     if entries and given.lint and (errors := lint_errors(given.lint, output)):
+        only_gpu = fine_at_own_sizes(given.lint, [entries[name] for name in errors], scratch)
         for file, name, _ in named:
-            if name in errors:
+            if name in only_gpu:
+                entries[name] = suite_text.without_host_cases(entries[name])
+                print(f"{file}: note: the task has only GPU cases, because at reduced sizes {errors[name]}", file=sys.stderr)
+            elif name in errors:
                 del entries[name]
                 refuse(file, "fails the lint", errors[name])
         save() if entries else output.unlink()
@@ -238,7 +257,9 @@ def work(given):
                 text, notes = gpu_mode_submission.write(problem, kernel, given.sandbox)
                 sys.stderr.writelines(f"{given.to}: {note}\n" for note in notes)
             elif given.format == "kernelbench":
-                text = sandbox.call(given.sandbox, functools.partial(solution.write, read_source(problem), kernel))
+                evaluation = given.eval or protocols.PROTOCOLS[given.protocol].evaluation
+                text = sandbox.call(given.sandbox, functools.partial(solution.write, read_source(problem), kernel,
+                                                                     evaluation, given.dtype))
             else:
                 text = definition_solution.write(problem, kernel, given.format == "sol-execbench", given.sandbox)
         except (OSError, Unusable) as why:
@@ -262,6 +283,8 @@ def main():
     parser.add_argument("--exact-sizes", action="store_true")
     parser.add_argument("--tolerance", type=float)
     parser.add_argument("--ops")
+    parser.add_argument("--protocol", choices=protocols.PROTOCOLS, default=protocols.DEFAULT)
+    parser.add_argument("--dtype", choices=casts.DTYPES)
     parser.add_argument("--lint", metavar="ORACLE")
     parser.add_argument("--sandbox", metavar="LIBRARY")
     parser.add_argument("problems", nargs="+", metavar="PROBLEM")
@@ -285,6 +308,10 @@ def main():
         end("--ops and --lint belong to an import of problems")
     if given.format != "kernelbench" and given.exact_sizes:
         end("--exact-sizes belongs to `warpsmith import kernelbench`")
+    if given.format != "kernelbench" and (given.protocol != protocols.DEFAULT or given.dtype):
+        end("--protocol and --dtype belong to `warpsmith import kernelbench`")
+    if given.eval and given.protocol == "kernelbench":
+        end("KernelBench's protocol keeps modules in training mode; omit --eval or --protocol")
     if given.tolerance and (given.format == "suite" or given.to):
         end("--tolerance belongs to an import of problems; a suite states its own")
     if any(given.out.resolve() == pathlib.Path(path).resolve() for path in given.problems):

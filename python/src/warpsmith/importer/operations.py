@@ -2,6 +2,7 @@
 
 A line is a list of texts and whole numbers: the numbers may turn out to follow from the sizes (fit.py).
 """
+import itertools
 import math
 import operator
 
@@ -180,3 +181,20 @@ def cost(node):
     if "pool" in name:
         return max(elements * 9, *(v.numel() for v in values if isinstance(v, torch.Tensor)))
     return max([elements, *(v.numel() for v in values if isinstance(v, torch.Tensor))])
+
+
+def peak_bytes(nodes):
+    """Returns the most bytes that the results of these operations take at once, each until its last use."""
+    first, last, sizes = {}, {}, {}
+    for place, node in enumerate(nodes):
+        for value in tree_leaves([one.meta.get("val") for one in (node, *node.all_input_nodes)]):
+            if isinstance(value, torch.Tensor):
+                storage = value.untyped_storage()
+                sizes.setdefault(storage._cdata, storage.nbytes() if node.op == "call_function" else 0)
+                first.setdefault(storage._cdata, place)
+                last[storage._cdata] = place
+    changes = [0] * (len(nodes) + 1)
+    for key, size in sizes.items():
+        changes[first[key]] += size
+        changes[last[key] + 1] -= size
+    return max(itertools.accumulate(changes))

@@ -9,6 +9,7 @@ import contextlib
 import sys
 import types
 
+from warpsmith.importer.casts import cast_module, cast_tensors
 from warpsmith.importer.foreign_values import watching_generators
 
 DTYPES = {"float32", "float64", "float16", "bfloat16", "int64", "int32", "int16", "int8", "uint8", "bool",
@@ -48,6 +49,8 @@ class Importable:
         self.max_operations = float("inf")  # A longer trace is refused.
         self.names_sizes = {}  # By label, whether an input's computation has its sizes as numbers.
         self.generators = []  # The code that makes the arguments has used these random generators besides PyTorch's.
+        self.has_idle_draws = False  # `forward` draws random numbers that change no output. They become zeros.
+        self.may_overwrite = False  # `forward` may change an argument that it does not return.
         self.untraced = False  # The module itself is the task's reference (untraced.py).
 
     def instantiate(self, sizes):
@@ -58,9 +61,10 @@ class Importable:
 class Problem(Importable):
     """The parsed source; `sizes` holds what can be changed, by name, in order of appearance."""
 
-    def __init__(self, source, name="problem", model="Model", evaluation=False):
+    def __init__(self, source, name="problem", model="Model", evaluation=False, dtype=None):
         super().__init__()
         self._model, self.evaluation, self.has_literal_sizes = model, evaluation, False
+        self.dtype = dtype
         try:
             self._tree = ast.parse(source)
         except SyntaxError as error:
@@ -160,4 +164,4 @@ class Problem(Importable):
         if self.evaluation and hasattr(model, "eval"):
             model.eval()
         with watching_generators(self.generators):
-            return model, names["get_inputs"]()
+            return cast_module(model, self.dtype), cast_tensors(names["get_inputs"](), self.dtype)

@@ -11,7 +11,7 @@ from warpsmith.importer.operations import FLOAT8, SAME
 
 _NARROW_INTEGERS = (torch.int8, torch.uint8, torch.int16, torch.uint16)
 # The oracle finds the unrounded value behind these operations
-# (evaluator/oracle/unrounded_graph.cc).
+# (evaluator/oracle/reference_graphs.cc).
 _CASTS = {"to", "_to_copy", "type_as"}
 _RESHAPES = SAME | {"view", "_unsafe_view", "view_as", "reshape", "reshape_as", "flatten", "t"}
 _RESHAPES |= {"unflatten", "squeeze", "unsqueeze", "transpose", "permute", "contiguous", "clone"}

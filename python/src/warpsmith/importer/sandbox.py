@@ -33,7 +33,9 @@ def _prepare_torch() -> None:
     """Does what the sandbox forbids: the first two calls write, and PyTorch starts threads."""
     tempfile.gettempdir()
     importlib.import_module("torch._dynamo")
-    importlib.import_module("torch").set_num_threads(1)
+    torch = importlib.import_module("torch")
+    torch.set_num_threads(1)
+    torch.zeros(1).half()  # The first such cast reads the CPU's description from /proc and /sys.
 
 
 def enter(library: str, memory_bytes: int | None = None, cpu_seconds: int | None = None) -> None:

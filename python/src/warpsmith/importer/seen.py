@@ -12,9 +12,9 @@ from warpsmith.importer.constants import History
 from warpsmith.importer.content import Unknown, Watch
 from warpsmith.importer.instance import Instance
 from warpsmith.importer.lowering import Lowering, unique_name
-from warpsmith.importer.operations import cost
+from warpsmith.importer.operations import cost, peak_bytes
 from warpsmith.importer.problem import DTYPES, Unusable
-from warpsmith.importer.tracing import trace
+from warpsmith.importer.tracing import mark_as_constants, trace
 
 RTOL = {"float32": 1e-4, "float64": 1e-4, "float16": 1e-2, "bfloat16": 1e-2}  # as KernelBench's own
 
@@ -47,6 +47,8 @@ class Seen:
 
     def __init__(self, problem, sizes):
         self.problem, self.initial = problem, {}
+        self.peak_bytes = 0  # The reference's intermediate tensors take this much at once.
+        self.overwritten = []  # `forward` changes the arguments with these labels, and does not return them.
         with FakeTensorMode(allow_non_fake_inputs=True), torch.no_grad():
             watch, history = Watch(), History()
             with history, watch:
@@ -68,6 +70,7 @@ class Seen:
 
             def call(*values):
                 made = {label: constant.compute() for label, constant in computed.items()}
+                mark_as_constants()
                 return instance.call({**dict(zip(passed, values)), **made})
 
             module = self._trace(call, list(passed.values()))
@@ -88,11 +91,15 @@ class Seen:
                 scalars[value] = unique_name(label, self.taken)
                 self.labels[scalars[value]] = label
         inputs = self._inputs(instance, lowering, passed)
+        lowering.zero_draws = self.problem.has_idle_draws
         lowering.emit(scalars)
+        self.overwritten = [self.labels[name] for name in lowering.overwritten if name in self.forward]
+        self.peak_bytes = peak_bytes(lowering.nodes)
         lines, made, self.sources = lowering.lines, lowering.operations, lowering.sources
         used = {name: value for value, name in scalars.items() if re.search(rf"\b{name}\b", str(lines))}
         self.labels = {name: label for name, label in self.labels.items() if name in inputs or name in used}
-        self.tree = {"inputs": inputs, "scalars": used, "lines": lines, "outputs": self._outputs(lowering)}
+        self.tree = {"inputs": inputs, "scalars": used, "lines": lines, "outputs": self._outputs(lowering),
+                     "constants": lowering.constants()}
         shown = [node.meta.get("val") for node in made]
         self.sizes_between = [size for value in shown if isinstance(value, torch.Tensor) for size in value.shape]
         self.cost = sum(map(cost, made))
@@ -118,7 +125,7 @@ class Seen:
         for name, spec in inputs.items():
             node, value, content = used[self.labels[name]], passed[self.labels[name]], spec["init"]
             lowering.names[node] = name
-            if name not in self.forward:
+            if name not in self.forward or self.problem.may_overwrite:
                 lowering.scratch.add(node)
             if content["kind"] == "index" and node in distinct and "distinct" not in content:
                 if (value.shape[-1] if distinct[node] else value.numel()) <= content["bound"]:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import functools
 import hashlib
 import importlib.util
 import os
@@ -15,8 +16,8 @@ import pathlib
 import sys
 
 from warpsmith._collector import collect_rarely
+from warpsmith.importer import casts, protocols, sandbox
 from warpsmith.importer import main as command
-from warpsmith.importer import sandbox
 from warpsmith.importer.problem import Unusable
 from warpsmith.importer.source_file import decode_source
 
@@ -28,16 +29,17 @@ _DIGEST_CHARACTERS = 12
 _SIZE_REFUSALS = ("no size", "sizes")
 
 
-def _suite_of(source: str, exact_sizes: bool) -> str:
+def _suite_of(source: str, exact_sizes: bool, protocol: str, dtype: str | None) -> str:
     from warpsmith.importer import kernelbench, suite_text
 
+    task_of = functools.partial(kernelbench.task_of, protocol=protocol, dtype=dtype)
     try:
-        made = kernelbench.task_of(source, "problem.py", exact_sizes=exact_sizes)
+        made = task_of(source, "problem.py", exact_sizes=exact_sizes)
     except Unusable as why:
         if exact_sizes or why.kind not in _SIZE_REFUSALS:
             raise
         try:
-            made = kernelbench.task_of(source, "problem.py", exact_sizes=True)
+            made = task_of(source, "problem.py", exact_sizes=True)
         except Unusable:
             raise why from None
     name = "problem-" + hashlib.sha256(source.encode()).hexdigest()[:_DIGEST_CHARACTERS]
@@ -60,7 +62,7 @@ def _answer(given: argparse.Namespace) -> tuple[int, str]:
         advice = "run `warpsmith import kernelbench` yourself and send its suite"
         return command.MISSING, f"{why}; {advice if given.shared else sandbox.TRUST_ADVICE}"
     try:
-        return 0, _suite_of(decode_source(data), given.exact_sizes)
+        return 0, _suite_of(decode_source(data), given.exact_sizes, given.protocol, given.dtype)
     except (Exception, SystemExit) as error:  # The problem's own code may raise anything.
         refusal = tracing.refusal(error)
         return command.BAD_INPUT, f"{refusal.kind}: {refusal}"
@@ -70,6 +72,8 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("problem", type=pathlib.Path)
     parser.add_argument("--exact-sizes", action="store_true")
+    parser.add_argument("--protocol", choices=protocols.PROTOCOLS, default=protocols.DEFAULT)
+    parser.add_argument("--dtype", choices=casts.DTYPES)
     parser.add_argument("--sandbox", metavar="LIBRARY", help="path of warpsmith-sandbox.so")
     parser.add_argument("--shared", action="store_true", help="limit memory and CPU time")
     collect_rarely()

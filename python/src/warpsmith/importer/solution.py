@@ -325,8 +325,8 @@ def cuda_source(kernel, launches, default_stream=False):
     return headers + _device_code(kernel) + host.replace("%LAUNCHES%", "".join(launches))
 
 
-def task_to_export(source):
-    task = tasks.make(Problem(source))
+def task_to_export(source, evaluation=False, dtype=None):
+    task = tasks.make(Problem(source, evaluation=evaluation, dtype=dtype))
     if len(task["inputs"]) > MAX_INPUTS:
         raise Unusable("packed", "this problem's weights are packed into flat inputs, which a solution cannot pass")
     return task
@@ -343,10 +343,10 @@ def launch_code(task, plan, kernel, default_stream=False):
     return "_SOURCE = " + quoted + LOADER_CODE % {"name": f"warpsmith_{name}", "flags": json.dumps(NVCC_FLAGS)}, lines
 
 
-def write(source, kernel):
+def write(source, kernel, evaluation=False, dtype=None):
     """The solution's text. `kernel`: a candidate's source. Unusable: why there is none."""
     plan = full_plan(kernel)
-    task = task_to_export(source)
+    task = task_to_export(source, evaluation, dtype)
     definitions, lines = launch_code(task, plan, kernel)
     body = "\n".join(f"        {line}" for line in lines)
     return source.rstrip() + "\n\n\n" + definitions + PYTHON_CODE % {

@@ -94,7 +94,7 @@ def entry(task):
     if task.get("tags"):
         lines.append(f"    tags: {flow(task['tags'])}")
     lines += [f"    {field}: {flow(task[field])}"
-              for field in ("precision", "allow_trivial", "propagate_nan", "ops", "python_reference") if field in task]
+              for field in ("protocol", "precision", "allow_trivial", "propagate_nan", "ops", "python_reference", "temp_bytes") if field in task]
     lines.append("    inputs:")
     for name, spec in task["inputs"].items():
         lines.append(f"      {name}: {flow({**spec, 'init': _init(task, spec['init'])})}")
@@ -109,6 +109,8 @@ def entry(task):
     if reference(task, wide=True) != reference(task):
         lines.append("    reference64: |")
         lines.append(textwrap.indent(reference(task, wide=True).rstrip("\n"), " " * 6))
+    if task.get("constants"):
+        lines.append(f"    constants: {flow(task['constants'])}")
     if "problem" in task:
         lines.append("    problem:")
         lines.append(f"      source: {_verbatim(task['problem']['source'], 8)}")
@@ -117,6 +119,12 @@ def entry(task):
     for device, roles in task["cases"].items():
         lines.append(f"      {device}: {flow(roles)}")
     return "\n".join(lines) + "\n"
+
+
+def without_host_cases(text):
+    """Returns an entry with only its GPU cases."""
+    head, marker, cases = text.rpartition("\n    cases:\n")
+    return head + marker + "".join(line for line in cases.splitlines(True) if not line.startswith("      host:"))
 
 
 def suite(name, entries, maker):

@@ -4,7 +4,7 @@ import logging
 import random
 import re
 
-from warpsmith.importer import fit, index_expressions, suite_text
+from warpsmith.importer import fit, index_expressions, stable_sizes, suite_text
 from warpsmith.importer.problem import Problem, Unusable
 from warpsmith.importer.seen import Seen
 from warpsmith.importer.tracing import refusal
@@ -17,6 +17,7 @@ HOST_SLACK = 2  # A host case grows while it is below both limits by this factor
 OWN_SIZES_LOAD = 8  # Up to this multiple of the limits, the problem's own sizes are a host case too.
 LARGE_GRAPH_LINES = 60  # A trace of more takes about a second, so fewer sizes are sampled.
 MAX_DRAW_LINES = 1000
+LEAST_TEMP_BYTES = 64 << 20  # Every case allows as many temps (common/suite/resolve.h).
 STEPS = (1, 2, 3, 4, 8, 16, 32, 64, 128, 256, 512, 1024)
 logging.getLogger("torch._subclasses.fake_tensor").setLevel(logging.CRITICAL)  # sizes that do not fit are tried
 
@@ -155,6 +156,16 @@ class Finder:
                 free.remove(name)
         return sizes
 
+    def stable(self, sizes):
+        """Returns these sizes, or larger ones if the output is ill-conditioned or constant at them."""
+        problem, seen = self.problem, self.alike(sizes) or self.published
+        if not isinstance(problem, Problem) or problem.untraced or seen.elements > stable_sizes.MAX_PROBED_ELEMENTS:
+            return sizes
+        limit = stable_sizes.MAX_NOISE_WITH_DRAWS if problem.has_idle_draws else stable_sizes.MAX_NOISE
+        return stable_sizes.stable_sizes(sizes, problem.sizes, limit,
+                                         lambda dims, seed: stable_sizes.noise(problem, self.whole(dims), seed),
+                                         lambda dims: bool(self.alike(dims)))
+
     def odd(self, sizes):
         """Other sizes near these, not powers of two where that can be helped."""
         other = dict(sizes)
@@ -218,12 +229,19 @@ def make(problem):
     raise first_failure
 
 
+def _memory_fields(host_cases):
+    """Returns `overwritten`, and `temp_bytes` if the reference needs more than every case allows."""
+    # A solution's operators may decompose into more tensors than the reference's.
+    needed = 2 * max(seen.peak_bytes for seen in host_cases)
+    return {"overwritten": host_cases[0].overwritten} | ({"temp_bytes": needed} if needed > LEAST_TEMP_BYTES else {})
+
+
 def make_static(problem):
     """Returns a task whose shapes are constants. Its only case, for the host, has the problem's own sizes."""
     seen = _seen(problem, {})
     task = {**seen.tree, "dims": list(problem.sizes), "sizes": dict, "labels": seen.labels,
             "parameters": seen.parameters, "forward": seen.forward, "initial": seen.initial, "sources": seen.sources,
-            "cases": {"host": {"train": [dict(problem.sizes)]}}}
+            "cases": {"host": {"train": [dict(problem.sizes)]}}, **_memory_fields([seen])}
     inline_index_sources(task)
     return task
 
@@ -269,7 +287,7 @@ def inline_index_sources(task):
 
 def _fitted(finder):
     gpu = _gpu_cases(finder)
-    small = finder.small()
+    small = finder.stable(finder.small())
     if (elements := (finder.alike(small) or finder.published).elements) > MAX_HOST_ELEMENTS:
         raise Unusable("too large", f"its smallest case has {elements} elements, too many to check on the host; "
                        "write its layer widths as top-level constants")
@@ -295,4 +313,5 @@ def _fitted(finder):
         edge.append(own)
     task["cases"] = {"gpu": gpu, "host": {"train": [small], **({"edge": edge} if edge else {})}}
     task["steps"] = finder.steps
+    task |= _memory_fields([finder.alike(dims) for dims in (small, *edge)])
     return task

@@ -127,6 +127,13 @@ def _is_plain_slice(part: Any) -> bool:
     return all(bound is None or type(bound) is int for bound in bounds)
 
 
+def mark_as_constants() -> None:
+    """Sets `meta["constant"]` on each operation that the trace in progress has so far, if any."""
+    if mode := proxy_tensor.get_proxy_mode():
+        for node in mode.tracer.graph.nodes:
+            node.meta["constant"] = node.op != "placeholder"
+
+
 def trace(
     function: Callable[..., Any], arguments: Sequence[Any], max_operations: float = math.inf
 ) -> Any:

@@ -194,6 +194,8 @@ class RegionTask:
             arguments={label: one for label, one in sources.items() if label not in state},
             state={label: one for label, one in sources.items() if label in state},
             outputs=list(self._task["outputs"]),
+            # An optimized module repeats that work in each call, because its weights may change.
+            times_weights=True,
         )
         self._task["problem"] = {"source": problem.source, "binding": binding.to_json()}
         self._problem_sizes = sizes

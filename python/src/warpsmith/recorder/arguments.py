@@ -8,7 +8,7 @@ in place.
 from __future__ import annotations
 
 import inspect
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Any
 
 import torch
@@ -48,7 +48,10 @@ def input_tensor(
 
 
 class Arguments:
-    """`given` is the result of `get_inputs`, and `sources` names the task's input by label."""
+    """`given` is the result of `get_inputs`, and `sources` names the task's input by label.
+
+    The problem's own code changes the arguments whose labels are in `overwritten`.
+    """
 
     def __init__(
         self,
@@ -57,7 +60,9 @@ class Arguments:
         sources: Mapping[str, Source],
         model: Any,
         given: Any,
+        overwritten: Collection[str] = (),
     ) -> None:
+        self._overwritten = overwritten
         self._tracer, self._request, self._sources = tracer, request, sources
         self._by_keyword, self._given = isinstance(given, Mapping), labelled(model, given)
         self._second_set: dict[str, int] = {}
@@ -107,12 +112,17 @@ class Arguments:
         return self._second_set[name]
 
     def _tensor(self, label: str, source: Source, like: Any, call: int) -> Any:
-        """Returns the object of an earlier call, unless the solution has changed its layout."""
+        """Returns the object of an earlier call, unless the solution has changed it."""
         buffer = next(b for b in self._request["buffers"] if b["spec"]["name"] == source.name)
         key = label, self._address(buffer, call)
         tensor, layout = self._tensors.get(key, (None, None))
-        if tensor is None or vars(self._tracer.view(tensor)) != layout:
+        if (
+            tensor is None
+            or vars(self._tracer.view(tensor)) != layout
+            or not layout["memory"].is_input
+        ):
             tensor = input_tensor(self._tracer, self._request, source, like, key[1])
             self._tensors[key] = tensor, vars(self._tracer.view(tensor))
-        self._tracer.view(tensor).memory.refills = call
+        memory = self._tracer.view(tensor).memory
+        memory.refills, memory.copy_on_write = call, label in self._overwritten
         return tensor

@@ -19,7 +19,7 @@ from typing import Any
 
 import torch
 
-from warpsmith.recorder import overloads
+from warpsmith.recorder import math_mode, overloads
 from warpsmith.recorder.cuda_module import CUDA
 from warpsmith.recorder.devices import CPU
 from warpsmith.recorder.steps import DTYPES, MEMORY_FORMATS, NUMBERS
@@ -78,6 +78,9 @@ class Bridge:
             "attribute": getattr,
             "element": lambda container, key: container[key],
             "length": len,
+            "set_backend": math_mode.set_backend,
+            "uses_tf32": math_mode.uses_tf32,
+            "has_changed_tf32": math_mode.has_changed_tf32,
             "call": lambda function, arguments: function(*arguments),
         }
         ctypes.CDLL(str(extension), os.RTLD_NOW)

@@ -14,7 +14,7 @@ from typing import Any
 import torch
 from torch.utils import _pytree as pytree
 
-from warpsmith.recorder import devices
+from warpsmith.recorder import devices, math_mode
 from warpsmith.recorder.extensions import Extensions, Resolver
 from warpsmith.recorder.files import Files
 from warpsmith.recorder.runtime import SOLUTION_DIRECTORY, Runtime
@@ -71,6 +71,7 @@ class Candidate:
         for name, text in self._sections.items():  # `triton.jit` reads its function's source.
             path = SOLUTION_DIRECTORY + name
             linecache.cache[path] = len(text), None, io.StringIO(text, None).readlines(), path
+        math_mode.begin(self._request.get("precision", "pytorch"))
         files = Files(self._sections)
         files.install()
         extensions = Extensions(self._sections[self._main], files, resolve)

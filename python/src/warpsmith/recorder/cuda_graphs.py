@@ -3,14 +3,48 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import torch
+from torch.utils._pytree import tree_map_only
 
 from warpsmith.recorder.tracer import Tracer
 
 _CAPTURE_MODES = {"global": 0, "thread_local": 1, "relaxed": 2}
+
+_PYTORCHS_GRAPHED_CALLABLES = torch.cuda.graphs.make_graphed_callables
+
+
+def _graphed(function: Callable[..., Any], samples: Any) -> Callable[..., Any]:
+    """Lets PyTorch capture the function at its first call, when a ModelNew has its weights.
+
+    The warm-up runs on zeros, because the samples are often random numbers.
+    """
+    captured = None
+
+    def call(*args: Any) -> Any:
+        nonlocal captured
+        if captured is None:
+            static = tree_map_only(torch.Tensor, torch.zeros_like, samples)
+            captured = _PYTORCHS_GRAPHED_CALLABLES(function, static, 1, pool=(0, 1))
+        return captured(*args)
+
+    return call
+
+
+def _make_graphed_callables(callables: Any, sample_args: Any, *args: Any, **kwargs: Any) -> Any:
+    if isinstance(callables, tuple):
+        return tuple(map(_make_graphed_callables, callables, sample_args))
+    if not isinstance(callables, torch.nn.Module):
+        return _graphed(callables, sample_args)
+    eager, training = callables.forward, callables.training
+    graphed = _graphed(eager, sample_args)
+    # As in PyTorch, a module leaves its graph when its mode changes.
+    callables.forward = lambda *given: (graphed if callables.training == training else eager)(
+        *given
+    )
+    return callables
 
 
 def install(tracer: Tracer) -> None:
@@ -55,5 +89,4 @@ def install(tracer: Tracer) -> None:
     for module in (torch.cuda, torch.cuda.graphs):
         module.CUDAGraph, module.graph = Graph, graph
         module.is_current_stream_capturing = lambda: tracer.runtime.is_capturing()
-        # The runner replays the steps without their host code anyway.
-        module.make_graphed_callables = lambda callables, *args, **kwargs: callables
+        module.make_graphed_callables = _make_graphed_callables

@@ -27,7 +27,8 @@ class Memory:
     `exposed` is the real storage of a CPU tensor whose pointer the solution has taken. `value` is
     the real storage of a one-element weight that host code may read. `refills` counts the calls of
     `forward` before the one that last passed this memory as an argument. A `constant_argument`
-    follows from the sizes, so host code may read it also after a step has used it.
+    follows from the sizes, so host code may read it also after a step has used it. An operator that
+    writes a `copy_on_write` argument gets a copy, because the task's inputs are read-only.
 
     `stream` is the handle of the stream whose pool holds the memory, if the allocator may give it
     to another tensor. It took the memory from the tensor at `previous_address`.
@@ -42,6 +43,8 @@ class Memory:
     value: Any = None
     refills: int = 0
     constant_argument: bool = False
+    copy_on_write: bool = False
+    is_state: bool = False  # A module's constructor has allocated it.
     stream: int | None = None
     has_recorded_stream: bool = False
     previous_address: int | None = None
@@ -146,6 +149,7 @@ class Write:
     draw: tuple[int, ...] | None = None
     content: int = 0
     recipe: int = 0
+    math: dict[str, Any] = field(default_factory=dict)  # This is the step's MathMode.
 
     def reads(self) -> list[View]:
         views = list(found(self.arguments, View))
@@ -230,6 +234,11 @@ def reads_input(writes: list[Write]) -> bool:
 
 def first_draw(writes: list[Write]) -> Write | None:
     return next((write for write in writes if write.draw is not None), None)
+
+
+def evaluated_bytes(writes: list[Write]) -> int:
+    """Returns the memory that `evaluate` allocates for these writes."""
+    return sum(memory.size for memory in {v.memory for write in writes for v in write.results})
 
 
 def evaluate(views: list[View]) -> list[Any]:

@@ -17,6 +17,7 @@ from typing import Any, NoReturn
 import torch
 
 from warpsmith.importer.binding import Binding, Source
+from warpsmith.importer.casts import cast_module, cast_tensors
 from warpsmith.importer.instance import state_of
 from warpsmith.importer.solution_entry import (
     causes,
@@ -62,8 +63,11 @@ class Case(Candidate):
         model = self._construct(self._names["Model"])
         state = state_of(model)
         weights = {path: self._weight(s, state[path]) for path, s in self._binding.state.items()}
-        given = self._names["get_inputs"]()
-        self._arguments = Arguments(tracer, self._request, self._binding.arguments, model, given)
+        given = cast_tensors(self._names["get_inputs"](), self._binding.dtype)
+        self._arguments = Arguments(
+            tracer, self._request, self._binding.arguments, model, given, self._binding.overwritten
+        )
+        tracer.allows_draws = self._binding.idle_draws
         self.calls = self._request.get("calls", 1)
         if self.calls > 1 and self._reference_keeps_state(state):
             self.calls = 1
@@ -78,14 +82,15 @@ class Case(Candidate):
         """Constructs ModelNew, calls it repeatedly, and returns the last call's RecordedTensors."""
         model = self._construct(model_type)
         self._weights.bind(model)
+        cast_module(model, self._binding.dtype)
         for tensor in (*model.parameters(), *model.buffers()):
             self._tracer.view(tensor).memory.on_device = True
         deliver_weights(model, CUDA, self._weights.state_dict)
         self._tracer.constructing = False
-        runtime, limit = self._tracer.runtime, self._tracer.operators + _MAX_OPERATORS
+        runtime, limit = self._tracer.runtime, self._tracer.work + _MAX_OPERATORS
         results = self._call(model, 0)
         for number in range(1, self.calls):
-            if number > 1 and (self._tracer.operators > limit or not runtime.has_room()):
+            if number > 1 and (self._tracer.work > limit or not runtime.has_room()):
                 break
             runtime.next_call(results, self._arguments.addresses(number))
             results = self._call(model, number)
@@ -97,11 +102,18 @@ class Case(Candidate):
 
     def _call(self, model: Any, number: int) -> list[dict[str, Any]]:
         args, kwargs = self._arguments.of(number)
+        self._tracer.call = number
         self._enter(self._arguments.addresses(number), is_first=number == 0)
         return self._describe("forward", model(*args, **kwargs))
 
+    def _spec(self, source: Source) -> Any:
+        specs = (buffer["spec"] for buffer in self._request["buffers"])
+        return next(spec for spec in specs if spec["name"] == source.name)
+
     def _weight(self, source: Source, like: Any) -> Any:
-        tensor = input_tensor(self._tracer, self._request, source, like)
+        # Both modules are constructed in their own types, so that equal weights are recognized.
+        dtype = self._spec(source)["dtype"] if self._binding.dtype else None
+        tensor = input_tensor(self._tracer, self._request, source, cast_tensors(like, dtype))
         for index, buffer in enumerate(self._request["buffers"]):
             if buffer["spec"]["name"] == source.name and buffer["spec"].get("value") is not None:
                 self._tracer.offer(tensor, index, buffer["spec"]["value"])

@@ -8,13 +8,15 @@ from typing import Any
 
 import torch
 
-from warpsmith.recorder import history
+from warpsmith.recorder import history, library_calls
 from warpsmith.recorder.allocator import Allocator
 from warpsmith.recorder.history import Memory, View, Write, aten
-from warpsmith.recorder.runtime import Runtime
+from warpsmith.recorder.runtime import Runtime, current_line
 
 # A larger constant is computed by operators, because uploads are limited to 1 MiB per case.
 MAX_UPLOAD_BYTES = 128 << 10
+# A constant that takes more memory to compute is left to operators too, if a runner has them.
+MAX_EVALUATED_BYTES = 256 << 20
 
 _LIST = Path(__file__).parents[1] / "texts" / "aten_operators.txt"
 
@@ -24,7 +26,7 @@ def _names(text: str) -> set[str]:
     return {name for line in lines for name in line.split()}
 
 
-ALLOWED = _names(_LIST.read_text())
+ALLOWED = _names(_LIST.read_text()) | library_calls.CUDNN_OPERATORS
 MOVEMENT = _names(_LIST.read_text().partition("[movement]")[2].partition("\n[")[0])
 
 # These are PyTorch's numbers, which the C++ stand-in also uses.
@@ -72,6 +74,7 @@ class Steps:
     def __init__(self, runtime: Runtime) -> None:
         self._runtime = runtime
         self.allocator = Allocator(runtime)
+        self.evaluated_bytes = 0  # The constants that were uploaded took this much to compute.
 
     def address(self, view: View) -> int:
         """Returns the address of a view's first element, after its memory's deferred writes."""
@@ -84,6 +87,16 @@ class Steps:
     def run(self, write: Write) -> None:
         """Appends the step of a write that is not deferred."""
         self._emit(write, self._place)
+
+    def make_private(self, memory: Memory, keep_content: bool) -> None:
+        """Moves memory that may be one of the task's inputs to a new allocation."""
+        whole = memory.whole()
+        source = self._place(memory) if keep_content else 0
+        memory.address = self._allocate(memory)
+        memory.is_input = memory.copy_on_write = False
+        if keep_content and whole.size:
+            step = {"kind": "copy", "line": current_line(), "bytes": whole.size, "source": source}
+            self._runtime.append({**step, "destination": memory.address}, None)
 
     def _place(self, memory: Memory) -> int:
         if memory.address is None:
@@ -103,7 +116,11 @@ class Steps:
             )
         is_fill = len(writes) == 1 and writes[0].operator is aten.fill_.Scalar
         is_small = memory.size <= MAX_UPLOAD_BYTES
+        evaluated = history.evaluated_bytes(writes)
+        if evaluated > MAX_EVALUATED_BYTES and all(name_of(w.operator) in ALLOWED for w in writes):
+            is_small = False
         if writes and is_small and not is_fill and not history.reads_input(writes):
+            self.evaluated_bytes += evaluated
             address = self._allocate(memory)
             self._upload(address, history.bytes_of(history.evaluate([whole])[0]), writes[-1])
             return address
@@ -144,11 +161,15 @@ class Steps:
         name = name_of(write.operator)
         if name not in ALLOWED:
             self._runtime.reject(f"the PyTorch operator `{name}` is not supported")
-        step = {"kind": "operator_call", "line": write.line, "operator_name": name}
         arguments = write.arguments
         if "device" in arguments:  # A runner would take None for the CPU.
             arguments = {**arguments, "device": torch.device("cuda")}
-        operands = [self._operand(value, addresses) for value in arguments.values()]
+        values, math = list(arguments.values()), write.math
+        if name in library_calls.CUDNN_OPERATORS:
+            name, values, math = library_calls.cudnn_step(name, write)
+        step = {"kind": "operator_call", "line": write.line, "operator_name": name}
+        step |= {"math": math} if math else {}
+        operands = [self._operand(value, addresses) for value in values]
         results = [self._tensor(view, addresses) for view in write.results]
         self._runtime.append({**step, "operands": operands, "results": results}, write.point)
 

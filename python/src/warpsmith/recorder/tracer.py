@@ -10,14 +10,15 @@ from __future__ import annotations
 import contextlib
 import functools
 import itertools
+import random
 from collections.abc import Callable, Iterator, Sequence
-from typing import Any
+from typing import Any, NoReturn
 
 import torch
 from torch._decomp import decomposition_table
 from torch.utils._python_dispatch import TorchDispatchMode
 
-from warpsmith.recorder import history
+from warpsmith.recorder import history, library_calls, math_mode
 from warpsmith.recorder.history import Memory, View, Write, aten, found, mapped
 from warpsmith.recorder.runtime import Runtime, current_line
 from warpsmith.recorder.steps import ALLOWED, Steps, name_of
@@ -27,6 +28,8 @@ _META = torch.device("meta")
 _COMPOSITE = torch._C.DispatchKey.CompositeImplicitAutograd
 _NEEDS_VALUES = {torch.Tag.data_dependent_output, torch.Tag.dynamic_output_shape}
 _RECURRENCES = {aten.lstm.input, aten.gru.input, aten.rnn_tanh.input, aten.rnn_relu.input}
+_PLAIN_DRAWS = {aten.uniform_.default, aten.normal_.default}
+_PRODUCTS_INTO = {op.out: op.default for op in (aten.mm, aten.bmm, aten.addmm, aten.baddbmm)}
 
 
 def _factories(name: str) -> list[Any]:
@@ -110,13 +113,17 @@ class EagerMode(TorchDispatchMode):  # type: ignore[misc]
 class Tracer(EagerMode):
     """While `constructing` is set, writes are deferred even if they depend on weights.
 
-    `on_write` is called after each deferred write.
+    `on_write` is called after each deferred write. With `allows_draws`, `forward` may call `rand`
+    and `randn`. `call` is the number of the current call of `forward`, counted from 0.
     """
 
     def __init__(self, runtime: Runtime) -> None:
         super().__init__()
         self.runtime, self.steps = runtime, Steps(runtime)
         self.constructing = True
+        self.allows_draws = False
+        self.call = 0
+        self._draws_of_first_call = random.Random(KERNELBENCH_SEED)
         self.on_write: Callable[[Write], None] = lambda write: None
         self.memories: dict[int, Memory] = {}  # These are in the order of their creation.
         self.operators = 0  # This counts the calls of ATen operators.
@@ -125,6 +132,11 @@ class Tracer(EagerMode):
         self._stream = (KERNELBENCH_SEED, 0, 0)  # This holds the seed, the draws and their bytes.
         self._inherited_device = True
         self._layouts: dict[str, Any] = {}
+
+    @property
+    def work(self) -> int:
+        """Returns the operators so far. Each MiB that constants were computed in counts as one."""
+        return self.operators + (self.steps.evaluated_bytes >> 20)
 
     def seed(self, seed: int = KERNELBENCH_SEED) -> None:
         self._stream = (seed, 0, 0)
@@ -167,11 +179,7 @@ class Tracer(EagerMode):
             view = self.view(tensor)
             inputs = self._offered_inputs([view])
             if inputs is None:
-                self.runtime.reject(
-                    f"{use} needs a tensor's values on the host. Host code runs before the inputs "
-                    "exist and can read only one-element weights, so keep the value in a tensor "
-                    "and read it in a kernel"
-                )
+                self._reject_host_use(use)
             for index in inputs:
                 self.runtime.read_input(index)
             return history.evaluate([view])[0]
@@ -214,11 +222,20 @@ class Tracer(EagerMode):
             return result
         if operator is aten.zero_.default:
             return self._dispatch(aten.fill_.Scalar, {"self": a["self"], "value": 0})
+        if operator in _PLAIN_DRAWS and self.allows_draws and not self.constructing:
+            return self._dispatch(
+                aten.fill_.Scalar, {"self": a["self"], "value": self._idle_draw()}
+            )
         if operator in history.OVERWRITING:
             if operator is aten.copy_.default:
                 torch._C._infer_size(a["self"].shape, a["src"].shape)
             self._write(operator, a, [a["self"]])
             return a["self"]
+        if name_of(operator) in library_calls.FUSED:
+            with self:
+                a = library_calls.fused_operands(a)
+        if operator in _PRODUCTS_INTO and self._write_product(_PRODUCTS_INTO[operator], a):
+            return a["out"]
         allowed = name_of(operator) in ALLOWED
         if not allowed and _is_composite(operator):
             return self._decompose(operator, functools.partial(operator._op_dk, _COMPOSITE), a)
@@ -232,6 +249,13 @@ class Tracer(EagerMode):
             if (result := self._rewrite(operator, a)) is not NotImplemented:
                 return result
         return self._compute(operator, a)
+
+    def _idle_draw(self) -> float:
+        """Returns the value of each element of a draw. It is 0 in the task's reference.
+
+        The first call gets other values, so a draw that changes an output makes that call wrong.
+        """
+        return 0.0 if self.call else self._draws_of_first_call.uniform(0.5, 1)
 
     def _compute(self, operator: Any, a: dict[str, Any]) -> Any:
         if a.get("dropout_p") or (operator in _RECURRENCES and a["train"] and a["dropout"]):
@@ -248,6 +272,17 @@ class Tracer(EagerMode):
         if fresh or written:
             self._write(operator, a, written or list(found(result, torch.Tensor)))
         return result
+
+    def _write_product(self, operator: Any, a: dict[str, Any]) -> bool:
+        """Records a product that writes its `out` without a copy, and returns whether it can."""
+        out, operands = a["out"], {name: value for name, value in a.items() if name != "out"}
+        matrices = list(found(operands, torch.Tensor))[-2:]
+        overlaps = any(self.view(matrix).memory is self.view(out).memory for matrix in matrices)
+        fits = _layout(self._infer(operator, operands))[:2] == _layout(out)[:2]
+        if overlaps or not fits or self._is_deferred(operands):
+            return False
+        self._write(operator, operands, [out])
+        return True
 
     def _rewrite(self, operator: Any, a: dict[str, Any]) -> Any:
         """Expresses an operator that is not allowed by others, or returns NotImplemented."""
@@ -300,6 +335,11 @@ class Tracer(EagerMode):
             a |= {"device": _META, "pin_memory": None} if "pin_memory" in a else {"device": _META}
         if operator in _RECURRENCES:
             return _recurrence_results(a)
+        return library_calls.with_gpu_layout(name_of(operator), a, self._meta_results(operator, a))
+
+    def _meta_results(self, operator: Any, a: dict[str, Any]) -> Any:
+        if name_of(operator) in library_calls.CUDNN_OPERATORS:
+            return library_calls.infer_cudnn_result(name_of(operator), a)
         key = repr((operator, torch.get_default_dtype(), mapped(a, torch.Tensor, _layout)))
         if key in self._layouts:
             dtype, shape, strides = self._layouts[key]
@@ -312,6 +352,8 @@ class Tracer(EagerMode):
     def _write(self, operator: Any, a: dict[str, Any], results: list[Any]) -> None:
         views = [self.view(tensor) for tensor in results]
         write = Write(operator, mapped(a, torch.Tensor, self.view), views, current_line())
+        dtypes = {view.dtype for view in write.reads()}
+        write.math = math_mode.of_operator(name_of(operator), dtypes, self.runtime.reject)
         for view in views:
             view.memory.constant_argument = False
         if self._draws(operator):
@@ -329,17 +371,44 @@ class Tracer(EagerMode):
                 f"`{name_of(operator)}` draws random numbers, so no output can be verified",
                 "mistake",
             )
-        takes_cpu_tensors = operator in (aten.copy_.default, aten.index.Tensor)
-        operands = views if takes_cpu_tensors else found(write.arguments, View)
-        if any(view.shape and not view.memory.on_device for view in operands):
-            raise RuntimeError(
-                "Expected all tensors to be on the same device, but found at least two devices, "
-                "cuda:0 and cpu!"
-            )
+        self._check_devices(write)
+        for view in views:
+            if view.memory.copy_on_write or not view.memory.on_device:
+                self.steps.make_private(view.memory, keep_content=not write.replaces_content())
         self.steps.run(write)
         self._finish_upload(write)
         for view in views:
             self._offered.pop(view.memory.address or 0, None)
+
+    def _check_devices(self, write: Write) -> None:
+        """Raises PyTorch's error for mixed devices, and rejects CPU work on unknown values.
+
+        A module may keep state in a plain attribute, which starts on the CPU and which its first
+        call moves to the device. That call's copies of it become copies within the device, which
+        they are in all later calls.
+        """
+        operands = [view for view in found(write.arguments, View) if view.shape]
+        on_cpu = [view for view in write.results if not view.memory.on_device]
+        if write.operator is aten.copy_.default:
+            if on_cpu and (self.call or not on_cpu[0].memory.is_state):
+                self._reject_host_use("a copy to the CPU")
+        elif on_cpu and not any(view.memory.on_device for view in operands):
+            self._reject_host_use(f"`{name_of(write.operator)}` on the CPU")
+        elif any(
+            not view.memory.on_device
+            for view in (write.results if write.operator is aten.index.Tensor else operands)
+        ):
+            raise RuntimeError(
+                "Expected all tensors to be on the same device, but found at least two devices, "
+                "cuda:0 and cpu!"
+            )
+
+    def _reject_host_use(self, use: str) -> NoReturn:
+        self.runtime.reject(
+            f"{use} needs a tensor's values on the host. Host code runs before the inputs exist "
+            "and can read only one-element weights, so keep the value in a tensor and read it in "
+            "a kernel"
+        )
 
     def _finish_upload(self, write: Write) -> None:
         """PyTorch synchronizes the current stream after a blocking copy from the CPU."""
@@ -400,7 +469,9 @@ class Tracer(EagerMode):
     def _register(self, tensor: Any, on_device: bool) -> Memory:
         storage = tensor.untyped_storage()
         if storage._cdata not in self.memories:
-            self.memories[storage._cdata] = Memory(storage, tensor.dtype, on_device)
+            self.memories[storage._cdata] = Memory(
+                storage, tensor.dtype, on_device, is_state=self.constructing
+            )
             if on_device:
                 self.steps.allocator.allocate(self.memories[storage._cdata])
         return self.memories[storage._cdata]

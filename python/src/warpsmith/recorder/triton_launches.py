@@ -160,8 +160,7 @@ class _Launcher:
                 tensor.data_ptr()
         known = len(self._tunings)
         tuning = self._latest[tuner] = self._tuning(tuner, args, kwargs)
-        # Only the last call of `forward` is timed, so a single call must not hold the benchmark.
-        benchmarks = len(self._tunings) > known and len(tuner.configs) > 1 and self._calls > 1
+        benchmarks = len(self._tunings) > known and len(tuner.configs) > 1
         before = list(tuning.configs)
         results = self._run_configs(tuner, tuning, benchmarks, args, kwargs)
         if any(map(operator.is_not, tuning.configs, before)):
@@ -232,16 +231,19 @@ class _Launcher:
             self._publish()
         return self._tunings[key]
 
-    @staticmethod
-    def _benchmark(tuner: Any, config: Any, args: Any, kwargs: dict[str, Any]) -> None:
+    def _benchmark(self, tuner: Any, config: Any, args: Any, kwargs: dict[str, Any]) -> None:
         """Runs Triton's own benchmark of a configuration once, with its hooks.
 
         It works on the caller's tensors, so an in-place kernel needs `restore_value`, and an
         accumulating one needs `reset_to_zero`.
         """
+        selected = self._runtime.config
+        # The last call is timed, so the worker must tell a single call's benchmark from the rest.
+        self._runtime.config = {**selected, "benchmark": self._calls == 1}
         tuner.do_bench = lambda kernel_call, quantiles: kernel_call()
         tuner._bench(*args, config=config, **kwargs)
         tuner.pre_hook({**tuner.nargs, **kwargs, **config.all_kwargs()}, reset_only=True)
+        self._runtime.config = selected
 
     @staticmethod
     def _run_config(tuner: Any, config: Any, args: Any, kwargs: dict[str, Any]) -> Any:

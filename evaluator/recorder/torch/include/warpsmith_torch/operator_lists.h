@@ -36,7 +36,8 @@
   X(instance_norm) X(layer_norm) X(leaky_relu) X(linear) X(linspace) X(matmul_out) X(max_pool1d) \
   X(max_pool2d) X(max_pool3d) X(mish) X(mm_out) X(ones) X(ones_like) X(pad) X(rand) X(rand_like) \
   X(randn) X(randn_like) X(relu6) X(relu_) X(scalar_tensor) X(scaled_dot_product_attention) \
-  X(selu) X(silu) X(softplus) X(stack) X(tensor) X(zeros) X(zeros_like)
+  X(selu) X(silu) X(softplus) X(stack) X(tensor) X(zeros) X(zeros_like) X(_addmm_activation) \
+  X(cudnn_convolution) X(cudnn_convolution_add_relu) X(cudnn_convolution_relu)
 
 // Each of these is a function and a method that returns two tensors.
 #define WARPSMITH_PAIR_OPERATORS(X) X(sort) X(std_mean) X(topk) X(var_mean)

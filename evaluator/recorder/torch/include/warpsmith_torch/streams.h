@@ -2,7 +2,6 @@
 // device guards do nothing.
 #pragma once
 
-#include <cublas_v2.h>
 #include <cuda_runtime.h>
 #include <warpsmith_recorder.h>
 
@@ -77,12 +76,6 @@ inline cudaDeviceProp* getDeviceProperties(int /*device*/) {
   return &properties;
 }
 inline cudaDeviceProp* getCurrentDeviceProperties() { return getDeviceProperties(0); }
-inline cublasHandle_t getCurrentCUDABlasHandle() {
-  cublasHandle_t handle = nullptr;
-  cublasCreate(&handle);
-  cublasSetStream(handle, getCurrentCUDAStream());
-  return handle;
-}
 inline int warp_size() { return C10_WARP_SIZE; }
 inline bool is_available() { return true; }
 inline void synchronize(int /*device*/ = -1) {

@@ -1,13 +1,15 @@
-#include "evaluator/oracle/unrounded_graph.h"
+#include "evaluator/oracle/reference_graphs.h"
 
 #include <torch/csrc/jit/ir/ir.h>
 #include <torch/csrc/jit/passes/dead_code_elimination.h>
 #include <torch/csrc/jit/passes/inliner.h>
 #include <torch/csrc/jit/passes/remove_mutation.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -110,6 +112,69 @@ std::shared_ptr<torch::jit::Graph> UnroundedGraph(torch::jit::Graph& reference, 
       results->replaceInput(i, Unrounded(*graph, results->input(i)));
   torch::jit::EliminateDeadCode(graph);
   return graph;
+}
+
+namespace {
+
+// Returns the values of the named variables, in the order in which the graph computes them.
+std::vector<torch::jit::Value*> NamedTensors(torch::jit::Graph& graph,
+                                             std::span<const std::string> names) {
+  std::vector<torch::jit::Value*> values;
+  for (torch::jit::Node* node : graph.nodes())
+    if (node->outputs().size() == 1 && node->output()->type()->cast<c10::TensorType>() &&
+        std::ranges::count(names, node->output()->debugNameBase()) > 0)
+      values.push_back(node->output());
+  return values;
+}
+
+// Returns the values that may depend on the elements of an input. A factory takes only its device.
+std::set<const torch::jit::Value*> ValuesOfInputs(const torch::jit::Graph& graph) {
+  std::set<const torch::jit::Value*> dependent;
+  for (const torch::jit::Value* input : graph.inputs())
+    if (!input->type()->isSubtypeOf(*c10::NumberType::get())) dependent.insert(input);
+  const auto depends = [&](const torch::jit::Value* value) { return dependent.contains(value); };
+  for (const torch::jit::Node* node : graph.nodes()) {
+    if (node->kind() == c10::prim::device || node->kind() == c10::prim::dtype) continue;
+    if (!node->blocks().empty() || std::ranges::any_of(node->inputs(), depends))
+      dependent.insert(node->outputs().begin(), node->outputs().end());
+  }
+  return dependent;
+}
+
+Status CheckConstants(torch::jit::Graph& graph, std::span<const std::string> names) {
+  const auto values = NamedTensors(graph, names);
+  const auto dependent = ValuesOfInputs(graph);
+  for (const std::string& name : names)
+    if (std::ranges::count(values, name, &torch::jit::Value::debugNameBase) == 0)
+      return Fail(ErrorCode::kInvalidInput,
+                  "`" + name + "` is not a tensor that the reference computes outside of branches");
+  for (const torch::jit::Value* value : values)
+    if (dependent.contains(value))
+      return Fail(ErrorCode::kInvalidInput, "`" + value->debugNameBase() + "` depends on an input");
+  return {};
+}
+
+}  // namespace
+
+Result<SplitReference> SplitAtConstants(torch::jit::Graph& reference,
+                                        std::span<const std::string> names) {
+  RETURN_IF_ERROR(CheckConstants(reference, names));
+  SplitReference split{reference.copy(), reference.copy()};
+
+  torch::jit::Graph& head = *split.constants;
+  const auto built = NamedTensors(head, names);
+  head.eraseOutput(0);
+  // The later nodes may write to an input, so dead-code elimination would keep them.
+  while (head.return_node()->prev() != built.back()->node()) head.return_node()->prev()->destroy();
+  head.registerOutput(head.appendNode(head.createTuple(built))->output());
+  torch::jit::EliminateDeadCode(split.constants);
+
+  for (torch::jit::Value* value : NamedTensors(*split.call, names)) {
+    value->replaceAllUsesWith(split.call->addInput());
+    value->node()->destroy();
+  }
+  torch::jit::EliminateDeadCode(split.call);
+  return split;
 }
 
 }  // namespace warpsmith
