@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
 """One candidate by KernelBench's own evaluator. Needs a GPU, PyTorch, nvcc and ninja.
 
-    their_way.py KERNELBENCH PROBLEM.py SOLUTION.py TURN [--build-only]
+    their_way.py KERNELBENCH PROBLEM.py SOLUTION.py TURN [--build-only | --tolerance=T]
 
 Whoever uses the GPU holds the lock on the file TURN; it is given back while nvcc compiles. Inputs are drawn on the GPU:
 on the CPU, as that evaluator does it, they take it a minute for the largest problems. Prints one JSON object: compiled, correct, speedup (over eager, or
 null), seconds (without those that it waited for its turn), and what it says of a failure.
 `startup_seconds` is the part of `seconds` that the imports took. `--build-only` stops after the build and needs no GPU.
+`--tolerance` replaces the absolute and relative tolerance of that evaluator.
 """
 import contextlib
 import fcntl
@@ -38,7 +39,7 @@ class Turn:
         return call
 
 
-def evaluator(repository, turn):
+def evaluator(repository, turn, tolerance):
     # What it imports to ask language models, and this does not.
     for name, wanted in {"dotenv": "load_dotenv", "openai": "OpenAI", "litellm": "completion"}.items():
         try:
@@ -51,6 +52,8 @@ def evaluator(repository, turn):
     import torch
     from torch.utils import cpp_extension
     cpp_extension.load_inline = turn.without(cpp_extension.load_inline)
+    if tolerance:
+        theirs.get_tolerance_for_precision = lambda _: float(tolerance)
     load = theirs.load_original_model_and_inputs
 
     def load_for_gpu(*arguments):
@@ -69,7 +72,7 @@ def main():
     turn = Turn(file)
     began = time.monotonic()
     with contextlib.redirect_stdout(sys.stderr):
-        judge = evaluator(repository, turn)
+        judge = evaluator(repository, turn, "".join(flags).partition("--tolerance=")[2])
         startup = time.monotonic() - began
         turn.take()
         if flags == ["--build-only"]:

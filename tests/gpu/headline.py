@@ -15,6 +15,7 @@ from typing import Any
 import comparisons
 import first
 import headline_answers
+import headline_speedups
 import measurements
 import phases
 from bench import Bench, Part, last_line
@@ -117,10 +118,11 @@ def tma(bench: PhaseBench) -> tuple[Any, ...]:
 
 
 PHASES = {
-    "generated": Phase(generated, 220, 30, build_packages, starts_untimed=True),
+    "generated": Phase(generated, 180, 30, build_packages, starts_untimed=True),
     "kernelbench": Phase(
-        headline_answers.kernelbench, 240, 20, headline_answers.precompile_headers
+        headline_answers.kernelbench, 180, 20, headline_answers.precompile_headers
     ),
+    "speedups": Phase(headline_speedups.speedups, 170, 30, headline_speedups.build_answers),
     "stream": Phase(stream, 70, 25),
     "their_evaluator": Phase(
         headline_answers.their_evaluator, 45, 15, headline_answers.build_their_extensions

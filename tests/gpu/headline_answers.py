@@ -9,6 +9,7 @@ import statistics
 import sys
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from typing import Any
 
 import answer_variants
@@ -18,7 +19,7 @@ from judging import ROOT, figure, held
 from phases import Evaluator, PhaseBench, Record
 
 _SUITE = INPUTS / "answered.yaml"
-_NO_PROBLEMS = "the bundle has no KernelBench problems: pass --kernelbench to tools/bundle"
+NO_PROBLEMS = "the bundle has no KernelBench problems: pass --kernelbench to tools/bundle"
 # The kinds of answer are sent in this order, so a deadline cuts off the least important ones.
 EXPECTED = {
     "first": "correct",
@@ -97,7 +98,7 @@ def precompile_headers(bench: PhaseBench) -> None:
 def kernelbench(bench: PhaseBench) -> tuple[Any, ...]:
     """Sends each kind of answer alone, and then a stream of repeated ones if time remains."""
     if not _SUITE.exists():
-        return False, _NO_PROBLEMS
+        return False, NO_PROBLEMS
     tasks, answers, stream = _tasks(), [], []
     with contextlib.closing(Evaluator(bench, _SUITE)) as evaluator:
         for kind in EXPECTED:
@@ -117,26 +118,27 @@ def kernelbench(bench: PhaseBench) -> tuple[Any, ...]:
     return tuple(held(figures(tasks, answers + stream, stream), complete))
 
 
-def _their_way(bench: PhaseBench, problem: str, *flags: str) -> Record | None:
-    """A problem's extension stays built for the next call."""
-    folder = bench.args.out / f"their-{problem.replace('/', '_')}"
+def their_way(bench: PhaseBench, problem: str, answer: Path, *flags: str) -> Record | None:
+    """An answer's extension stays built for the next call."""
+    folder = bench.args.out / f"their-{answer.stem}"
     folder.mkdir(exist_ok=True)
     python = ("env", f"TORCH_EXTENSIONS_DIR={folder}", sys.executable)
     clone = bench.args.kernelbench
-    files = (problem_file(clone, problem), answer_variants.path(problem), folder / "turn")
+    files = (problem_file(clone, problem), answer, folder / "turn")
     script = ROOT / "benchmarks/kernelbench/their_way.py"
     status, output = bench.run(*python, script, clone, *files, *flags)
     if status != 0:
         return None
-    result = {"problem": problem, **json.loads(output.splitlines()[-1])}
-    bench.record("build" if flags else "answer", result)
+    result = {"problem": problem, "answer": answer.stem, **json.loads(output.splitlines()[-1])}
+    bench.record("build" if "--build-only" in flags else "answer", result)
     return result
 
 
 def build_their_extensions(bench: PhaseBench) -> None:
     if bench.on_gpu and bench.args.kernelbench:
         with ThreadPoolExecutor(len(PROBLEMS)) as pool:
-            list(pool.map(lambda one: _their_way(bench, one, "--build-only"), PROBLEMS))
+            answers = map(answer_variants.path, PROBLEMS)
+            list(pool.map(lambda *pair: their_way(bench, *pair, "--build-only"), PROBLEMS, answers))
 
 
 def their_evaluator(bench: PhaseBench) -> tuple[Any, ...]:
@@ -144,10 +146,11 @@ def their_evaluator(bench: PhaseBench) -> tuple[Any, ...]:
     if not bench.on_gpu:
         return True, "not run: KernelBench's evaluator needs a GPU"
     if not bench.args.kernelbench:
-        return False, _NO_PROBLEMS
+        return False, NO_PROBLEMS
     seconds: dict[str, float | None] = dict.fromkeys(PROBLEMS)
     for problem in PROBLEMS:
-        result = _their_way(bench, problem) if bench.seconds_left() > 5 else None
+        answer = answer_variants.path(problem)
+        result = their_way(bench, problem, answer) if bench.seconds_left() > 5 else None
         if result and result["correct"]:
             seconds[problem] = result["seconds"] - result["startup_seconds"]
     found = [figure("built answers", _rate(list(seconds.values())), "/s")]

@@ -10,6 +10,7 @@ import time
 import answer_variants
 import headline
 import headline_answers
+import headline_speedups
 import phases
 import pytest
 import rows
@@ -81,14 +82,15 @@ def test_a_phase_gets_the_time_that_the_others_do_not_need(args, clock):
     assert granted == [430, 500]
 
 
-def test_the_kernelbench_phase_gets_its_whole_limit_even_if_every_phase_hangs(args, clock):
+def test_the_kernelbench_phases_get_their_whole_limits_even_if_every_phase_hangs(args, clock):
     granted = {name: [] for name in headline.PHASES}
     chosen = {
         name: Phase(taking(clock, 999, granted[name]), phase.limit_s, phase.needs_s)
         for name, phase in headline.PHASES.items()
     }
     phases.run(args, chosen, 60 * phases.MINUTES)
-    assert granted["kernelbench"] == [headline.PHASES["kernelbench"].limit_s]
+    for name in ("kernelbench", "speedups"):
+        assert granted[name] == [headline.PHASES[name].limit_s]
     assert clock[0] <= 60 * phases.MINUTES
 
 
@@ -167,6 +169,16 @@ def test_a_task_without_a_package_is_left_out_of_the_mean_over_compile():
     assert [one["is"] for one in found] == [3, 0.5, 0.5, 4, 2]
     assert [one["good"] for one in found] == [False, False, False, True, True]
     assert found[1]["what"] == "over compile on 1 tasks"
+
+
+def test_a_speedup_meets_its_goal_only_if_both_evaluators_measured_it_alike():
+    pairs = {"near": (2.04, 2.0), "far": (0.44, 1.09), "refused": (None, 1.0)}
+    differences = headline_speedups.figures(pairs)[2::3]
+    assert [(one["is"], one["good"]) for one in differences] == [
+        (2, True),
+        (59.6, False),
+        (None, False),
+    ]
 
 
 @pytest.mark.parametrize("problem", answer_variants.PROBLEMS)

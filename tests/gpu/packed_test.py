@@ -72,6 +72,12 @@ def test_each_kind_of_kernelbench_answer_gets_its_verdict_and_its_timing(bundle,
     assert len(late) == 3 and all("everything from flat index" in one["why"] for one in late), late
 
 
+@pytest.mark.skipif(not KERNELBENCH, reason="WARPSMITH_TEST_KERNELBENCH names no clone")
+def test_the_answer_of_each_technique_is_correct(bundle, tmp_path):
+    *_, summary = headline_records(bundle, tmp_path, "--only", "speedups")
+    assert summary["good"], summary
+
+
 def test_generated_kernels_have_a_measured_and_a_modelled_speedup(bundle, tmp_path):
     _, results = results_of(bundle, tmp_path, "--only", "generator")
     assert results["generator"].get("complete"), results
