@@ -4,7 +4,7 @@ import json
 import subprocess
 
 from golden_archives import PROGRAM, unpacked
-from resume_test import PATIENCE_S, expect_says
+from resume_test import PATIENCE_S
 from score_folders import ANSWERS, PROBLEMS, SAMPLES, TURNS, ModelServer
 
 release = unpacked("scores")
@@ -18,26 +18,33 @@ def score(folder, words):
     return json.loads(done.stdout)
 
 
-def without_ended_early(results):
-    """No scored episode ends early now, so results lack that member."""
-    return [{key: one[key] for key in one if key != "ended_early"} for one in results]
+def has_another_baseline(release):
+    """The scores of the releases up to 0.7 turned TF32 off in the baseline's convolutions."""
+    return tuple(map(int, release.name.split("."))) <= (0, 7)
 
 
-def test_a_finished_score_is_repeated_without_an_evaluation(release, tmp_path):
+def verdicts(results):
+    return {one["source"]: one["outcome"] for one in results}
+
+
+def test_a_finished_score_is_evaluated_again_only_if_its_baseline_differs(release, tmp_path):
     out = tmp_path / "of-answers"
     expected = json.loads((out / "score.json").read_text())
-    del expected["warnings"]  # Their wording may change.
-    expected["results"] = without_ended_early(expected["results"])
     evaluations = (out / "evaluations.jsonl").read_text()
     assert 0 < expected["correct"] < expected["answers"]
-    expect_says(score(tmp_path, ANSWERS), expected, "score")
-    assert (out / "evaluations.jsonl").read_text() == evaluations
+    again = score(tmp_path, ANSWERS)
+    assert (again["reused"]["evaluations"] == 0) == has_another_baseline(release)
+    assert verdicts(again["results"]) == verdicts(expected["results"])
+    today = (out / "evaluations.jsonl").read_text()
+    assert today.startswith(evaluations)
+    assert score(tmp_path, ANSWERS)["results"] == again["results"]
+    assert (out / "evaluations.jsonl").read_text() == today
 
 
 def test_an_interrupted_score_requests_only_the_missing_replies(release, tmp_path):
     out = tmp_path / "of-model"
     served = json.loads((tmp_path / "served.json").read_text())
-    first_samples = without_ended_early(json.loads((out / "score.json").read_text())["results"])
+    first_samples = verdicts(json.loads((out / "score.json").read_text())["results"])
     journals = {path: path.read_text() for path in out.glob("*.jsonl")}
     assert len(journals) == 2 and json.loads((out / "sampling.json").read_text())["run"] != 0
 
@@ -50,7 +57,6 @@ def test_an_interrupted_score_requests_only_the_missing_replies(release, tmp_pat
     episodes = map(json.loads, (out / "replies.jsonl").read_text().splitlines())
     scored = [turn["candidate"].strip() for episode in episodes for turn in episode["turns"]]
     assert sorted(scored) == sorted(kernel.strip() for kernel in served + server.kernels)
-    by_source = {answer["source"]: answer for answer in result["results"]}
-    for answer in first_samples:
-        expect_says(by_source[answer["source"]], answer, answer["source"])
-    assert not any("evaluated again" in warning for warning in result["warnings"])
+    assert first_samples.items() <= verdicts(result["results"]).items()
+    is_repeated = any("evaluated again" in warning for warning in result["warnings"])
+    assert is_repeated == has_another_baseline(release)
