@@ -349,7 +349,7 @@ struct ValidationEstimates {
 
 struct ValidationRound {
   # One evaluation of one version of a run's weights on its held-out tasks. The scores cover all
-  # turns that were not masked, as those of `warpsmith.scores` do.
+  # turns that were not masked, but `fastP` counts episodes by their best turn.
   number @0 :UInt32;  # from 1 on
   version @1 :PolicyVersion;
   state @2 :ValidationState;
@@ -361,7 +361,7 @@ struct ValidationRound {
   timedEvaluations @8 :Int64;  # correct ones that have a speed-up
   meanReward @9 :Float64;
   correctRate @10 :Float64;
-  fastP @11 :Float64;  # the share that is correct with a speed-up above `fastThreshold`
+  fastP @11 :Float64;  # the share of episodes above `fastThreshold`; 0 until the round is complete
   fastThreshold @12 :Float64;
   speedup @13 :Float64;  # the geometric mean over the timed evaluations; 0 if there are none
   spent @14 :Spending;  # It does not count toward the run's limits.

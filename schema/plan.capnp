@@ -292,7 +292,7 @@ struct MathMode {
   halfAccumulation @1 :Bool;  # A product of float16 matrices accumulates in float16.
   fullReduction @2 :Bool;  # A product of 16-bit matrices adds its split sums in float32.
   attentionBackends @3 :List(UInt32);
-  # Attention may use only these, in this order, by PyTorch's numbers. Empty: PyTorch's default.
+  # Attention may use only these, by PyTorch's numbers. Empty: PyTorch's default.
 }
 
 struct OperatorCall {
