@@ -101,11 +101,11 @@ class Import(unittest.TestCase):
                          [{"batch_size": 32, "in_channels": 16, "out_channels": 64, "height": 128, "width": 128}])
 
     def test_sizes_that_follow_from_others_are_expressions_that_hold_elsewhere(self):
-        from warpsmith.importer import check
+        from warpsmith.plans import arithmetic
         told = made("conv_norm_pool")
         dims = {"batch_size": 3, "in_channels": 5, "out_channels": 8, "height": 29, "width": 46}
         # (29 + 2 - 3) / 2 + 1 = 15 rows, 7 after pooling; 23 columns, 11 after pooling
-        self.assertEqual(check._sizes(told["outputs"]["out"]["shape"], dims), [3, 8 * 7 * 11])
+        self.assertEqual(arithmetic.values(told["outputs"]["out"]["shape"], dims), [3, 8 * 7 * 11])
 
     def test_content_is_told_with_what_was_made_of_it(self):
         told = made("triangle_loss")
