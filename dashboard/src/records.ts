@@ -130,6 +130,7 @@ export interface Correct {
   missing: MissingBaseline[];
   nan_mismatch: string;
   resized: ResizedCases | null;
+  setup_steps: number;
 }
 
 export interface Demonstration {
@@ -260,6 +261,7 @@ export interface Evaluation {
   kernel_share: number | null;
   formula_reward: FormulaReward | null;
   host_code: "recorded" | "direct" | "auto";
+  protocol: "warpsmith" | "kernelbench" | "cuda-agent";
   label?: string;
   describe?: string;
   advice?: string;
@@ -308,6 +310,7 @@ export interface EvaluationPoint {
   group: number;
   episode: number;
   speedup_compile: number | null;
+  compile_timeout: boolean;
 }
 
 export interface EvaluationRequest {
@@ -333,6 +336,8 @@ export interface EvaluationRequest {
   tolerance?: number | null;
   host_code?: "recorded" | "direct" | "auto" | null;
   query?: "none" | "baseline" | "inductor" | "generate";
+  protocol?: "warpsmith" | "kernelbench" | "cuda-agent";
+  dtype?: string;
 }
 
 export interface FailedAttempt {
@@ -854,6 +859,7 @@ export interface ScoreSummary {
   levels: ScoreRow[];
   published_at_ms: number;
   tenant: string;
+  protocols: ("warpsmith" | "kernelbench" | "cuda-agent")[];
 }
 
 export interface Spending {
@@ -936,6 +942,8 @@ export interface SuiteRequest {
   task?: string;
   problem?: string;
   exact_sizes?: boolean;
+  protocol?: "warpsmith" | "kernelbench" | "cuda-agent";
+  dtype?: string;
 }
 
 export interface SuiteSummary {
@@ -964,13 +972,16 @@ export interface Task {
   precision: "pytorch" | "full" | "tf32";
   description: string;
   tags: string[];
-  ops: "allowed" | "none";
+  ops: "allowed" | "none" | "libraries";
   reference_source: string;
   problem: KernelBenchProblem | null;
   allow_trivial: boolean;
   propagate_nan: boolean;
   host_code: "recorded" | "direct" | "auto";
   python_reference: boolean;
+  protocol: "warpsmith" | "kernelbench" | "cuda-agent";
+  constants: string[];
+  temp_bytes: number;
 }
 
 export interface TenantStatus {
