@@ -1,6 +1,5 @@
 """The solution chooses an attention backend, and views its result in that backend's layout."""
 
-import torch
 import torch.nn as nn
 from torch.nn.attention import SDPBackend, sdpa_kernel
 from torch.utils.cpp_extension import load_inline

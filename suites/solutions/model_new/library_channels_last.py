@@ -14,7 +14,8 @@ __global__ void finish_kernel(float* y, const float* bias, long n, int channels)
 
 torch::Tensor finish(torch::Tensor y, torch::Tensor bias) {
     const long n = y.numel();
-    finish_kernel<<<(n + 255) / 256, 256>>>(y.data_ptr<float>(), bias.data_ptr<float>(), n, y.size(1));
+    finish_kernel<<<(n + 255) / 256, 256>>>(
+        y.data_ptr<float>(), bias.data_ptr<float>(), n, y.size(1));
     return y;
 }
 """

@@ -24,7 +24,8 @@ torch::Tensor convolve(torch::Tensor x, torch::Tensor w, torch::Tensor bias) {
     cudnnSetTensor4dDescriptor(out, CUDNN_TENSOR_NHWC, CUDNN_DATA_FLOAT, n, k, h, v);
     cudnnSetTensor4dDescriptor(term, CUDNN_TENSOR_NHWC, CUDNN_DATA_FLOAT, 1, k, 1, 1);
     cudnnSetFilter4dDescriptor(filter, CUDNN_DATA_FLOAT, CUDNN_TENSOR_NHWC, k, c, 3, 3);
-    cudnnSetConvolution2dDescriptor(by, 1, 1, 1, 1, 1, 1, CUDNN_CROSS_CORRELATION, CUDNN_DATA_FLOAT);
+    cudnnSetConvolution2dDescriptor(by, 1, 1, 1, 1, 1, 1, CUDNN_CROSS_CORRELATION,
+        CUDNN_DATA_FLOAT);
     cudnnSetActivationDescriptor(relu, CUDNN_ACTIVATION_RELU, CUDNN_PROPAGATE_NAN, 0);
     const auto algorithm = CUDNN_CONVOLUTION_FWD_ALGO_IMPLICIT_PRECOMP_GEMM;
     size_t bytes = 0;
@@ -32,7 +33,8 @@ torch::Tensor convolve(torch::Tensor x, torch::Tensor w, torch::Tensor bias) {
     auto space = torch::empty({static_cast<long>(bytes)}, x.options().dtype(torch::kUInt8));
     const float one = 1, zero = 0;
     AT_CUDNN_CHECK(cudnnConvolutionBiasActivationForward(
-        handle, &one, in, x.data_ptr(), filter, w.data_ptr(), by, algorithm, space.data_ptr(), bytes,
+        handle, &one, in, x.data_ptr(), filter, w.data_ptr(), by, algorithm, space.data_ptr(),
+        bytes,
         &zero, out, y.data_ptr(), term, bias.data_ptr(), relu, out, y.data_ptr()));
     return y;
 }

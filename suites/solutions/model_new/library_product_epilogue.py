@@ -1,6 +1,5 @@
 """cuBLASLt adds the bias and applies the ReLU in the product's epilogue."""
 
-import torch
 import torch.nn as nn
 from torch.utils.cpp_extension import load_inline
 
@@ -25,7 +24,8 @@ torch::Tensor product(torch::Tensor x, torch::Tensor w, torch::Tensor bias) {
     cublasLtMatrixLayoutCreate(&result, CUDA_R_32F, n, m, n);
     const float one = 1, zero = 0;
     TORCH_CUDABLAS_CHECK(cublasLtMatmul(
-        at::cuda::getCurrentCUDABlasLtHandle(), call, &one, w.data_ptr(), weights, x.data_ptr(), rows,
+        at::cuda::getCurrentCUDABlasLtHandle(), call, &one, w.data_ptr(), weights,
+        x.data_ptr(), rows,
         &zero, y.data_ptr(), result, y.data_ptr(), result, nullptr, nullptr, 0,
         at::cuda::getCurrentCUDAStream()));
     return y;

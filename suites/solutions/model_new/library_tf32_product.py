@@ -1,6 +1,5 @@
 """cuBLAS multiplies in TF32, which needs a tolerance of 1e-2."""
 
-import torch
 import torch.nn as nn
 from torch.utils.cpp_extension import load_inline
 
@@ -28,7 +27,8 @@ __global__ void finish_kernel(float* y, const float* bias, long n, int channels)
 
 torch::Tensor finish(torch::Tensor y, torch::Tensor bias) {
     const long n = y.numel();
-    finish_kernel<<<(n + 255) / 256, 256>>>(y.data_ptr<float>(), bias.data_ptr<float>(), n, y.size(1));
+    finish_kernel<<<(n + 255) / 256, 256>>>(
+        y.data_ptr<float>(), bias.data_ptr<float>(), n, y.size(1));
     return y;
 }
 """

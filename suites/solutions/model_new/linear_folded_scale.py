@@ -1,6 +1,5 @@
 """The first call folds the scale into the layer's weights, and a kernel applies the ReLU."""
 
-import torch
 from torch import nn
 from torch.utils.cpp_extension import load_inline
 
