@@ -84,7 +84,8 @@ TEST(SuiteFile, ATaskMayForbidLibrarySteps) {
   EXPECT_EQ(Parse(kSuite)->tasks[0].ops, LibraryUse::kAllowed);
   EXPECT_EQ(Parse(Replaced(kSuite, "    work:", "    ops: none\n    work:"))->tasks[0].ops,
             LibraryUse::kNone);
-  EXPECT_THAT(Problem("    work:", "    ops: mm\n    work:"), HasSubstr("allowed or none"));
+  EXPECT_THAT(Problem("    work:", "    ops: mm\n    work:"),
+              HasSubstr("allowed, none or libraries"));
 }
 
 TEST(SuiteFile, ATaskMayAllowTrivialOutputs) {
