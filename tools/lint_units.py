@@ -112,7 +112,19 @@ def units_to_check(files: Sequence[str], build: Path) -> list[Unit]:
     all_flags = list(dict.fromkeys(flag for unit in built for flag in unit.flags))
     # libtorch bundles its own copy of fmt, which must not hide the system's copy from such a file.
     all_flags = [flag.replace("-isystem", "-idirafter", 1) for flag in all_flags]
-    return units + [Unit([file], all_flags) for file in sorted(left)]
+    return units + [Unit([file], _nearby_first(all_flags, file)) for file in sorted(left)]
+
+
+def _nearby_first(flags: Sequence[str], file: Path) -> list[str]:
+    """Lets stand-in headers hide the real ones for the files in the folders beside theirs."""
+
+    def is_nearby(flag: str) -> bool:
+        if not flag.startswith("-idirafter"):
+            return False
+        folder = Path(flag.removeprefix("-idirafter")).resolve()
+        return file.is_relative_to(folder.parent) and not file.is_relative_to(folder)
+
+    return sorted(flags, key=lambda flag: not is_nearby(flag))
 
 
 @functools.cache

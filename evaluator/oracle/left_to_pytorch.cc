@@ -85,7 +85,7 @@ Result<std::multiset<OperatorWork>> WorkOfReference(Bench& bench, size_t case_in
                                           plan.buffers);
       },
       [&](std::string_view name) { return allowed.contains(PlainName(name)); });
-  RETURN_IF_ERROR(ran);
+  if (!ran) return tl::unexpected(ran.error());
 
   std::set<const void*> dependent;
   for (const TensorView& input : set.input_views()) dependent.insert(input.data);

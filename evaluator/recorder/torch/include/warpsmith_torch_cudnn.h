@@ -2,7 +2,8 @@
 #pragma once
 
 #include <cudnn.h>
-#include <warpsmith_torch.h>
+
+#include "warpsmith_torch.h"
 
 namespace at::native {
 
