@@ -7,4 +7,4 @@ export type Step = StepsPage["steps"][number];
 export type TrainingHistory = Partial<Pick<History, "steps" | "spec" | "validations">>;
 
 // The page keeps only these members of a run's many evaluations.
-export type Point = Omit<EvaluationPoint, "reward_version" | "speedup_compile">;
+export type Point = Omit<EvaluationPoint, "reward_version" | "speedup_compile" | "compile_timeout">;
