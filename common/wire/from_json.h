@@ -126,22 +126,23 @@ Status FromJson(const Json& json, std::optional<T>& to) {
   to.reset();
   return json.is_null() ? Status() : FromJson(json, to.emplace());
 }
-template <typename List>
-Status ElementsFromJson(const Json& json, List& to) {
-  for (size_t i = 0; i < to.size(); ++i)
-    RETURN_IF_ERROR(PartFromJson(json[i], "[" + std::to_string(i) + "]", to[i]));
-  return {};
-}
 template <typename T>
 Status FromJson(const Json& json, std::vector<T>& to) {
   if (!json.is_array()) return Misread("not an array");
-  to.resize(json.size());
-  return ElementsFromJson(json, to);
+  // The list grows with its valid elements, because a record is far larger than a wrong element.
+  to.clear();
+  for (const Json& element : json) {
+    const std::string name = "[" + std::to_string(to.size()) + "]";
+    RETURN_IF_ERROR(PartFromJson(element, name, to.emplace_back()));
+  }
+  return {};
 }
 template <typename T, size_t N>
 Status FromJson(const Json& json, std::array<T, N>& to) {
   if (!json.is_array() || json.size() != N) return Misread("not an array of the required length");
-  return ElementsFromJson(json, to);
+  for (size_t i = 0; i < N; ++i)
+    RETURN_IF_ERROR(PartFromJson(json[i], "[" + std::to_string(i) + "]", to[i]));
+  return {};
 }
 template <typename T>
 Status FromJson(const Json& json, std::map<std::string, T>& to) {

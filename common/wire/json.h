@@ -101,7 +101,10 @@ Json ToJson(const std::array<T, N>& values) {
 template <typename T>
 Json ToJson(const std::map<std::string, T>& values) {
   Json json = Json::object();
-  for (const auto& [name, value] : values) json[name] = ToJson(value);
+  // The names are distinct, so the search that `json[name]` makes for each of them is not needed.
+  Json::object_t& members = json.get_ref<Json::object_t&>();
+  members.reserve(values.size());
+  for (const auto& [name, value] : values) members.emplace_back(name, ToJson(value));
   return json;
 }
 
@@ -111,7 +114,8 @@ std::string JsonLine(const Json& json);
 std::string AsciiJsonLine(const Json& json);
 
 // Returns a discarded value if `text` is not JSON. Each direct use of Json::parse or Json::dump
-// compiles the library's parser or serializer again.
+// compiles the library's parser or serializer again. These two functions have no limits, so the
+// text of a user or a model goes to ReadJson (json_reader.h).
 [[nodiscard]] Json ParseJson(std::string_view text);
 // Throws Json::parse_error if `text` is not JSON.
 [[nodiscard]] Json ParseJsonOrThrow(std::string_view text);
