@@ -245,7 +245,7 @@ void ReadPolicy(const YamlNode& node, RunSpec* spec, YamlProblems* problems) {
     know(kind.words);
   }
   const Fields fields(node, "policy", known, problems);
-  const YamlNode* kind = fields.Require("kind", "kind: grammar");
+  const YamlNode* kind = fields.Require("kind", "kind: search");
   if (kind == nullptr) return;
   const auto word = ReadWord(*kind, "policy: kind", PolicyNames(), problems);
   if (!word) return;
@@ -333,7 +333,7 @@ RunSpec ReadRun(const YamlNode& root, const SuiteLoader& loader, YamlProblems* p
                                ? fields.Find("suites")
                                : fields.Require("suites", "suites: [suites/starter.yaml]");
   if (suites != nullptr) spec.suites = ReadSuites(*suites, loader, problems, suite_problems);
-  if (const auto* policy = fields.Require("policy", "policy: {kind: grammar}")) {
+  if (const auto* policy = fields.Require("policy", "policy: {kind: search}")) {
     ReadPolicy(*policy, &spec, problems);
   }
   if (const auto* validation = fields.Find("validation"))

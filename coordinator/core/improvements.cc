@@ -1,3 +1,5 @@
+// With `archive_choice: puct`, up to eight kernels that each set a new best time are confirmed: the
+// first, the last and the largest improvements. Reports plot their times, so retention keeps them.
 #include "coordinator/core/improvements.h"
 
 #include <algorithm>

@@ -1,3 +1,7 @@
+// A board excludes submissions that chose their own seed, because their author could know the
+// inputs, and solutions that were timed at other cases. A new record needs an interval entirely
+// above the old one. A kernel keeps the figure of its first confirmation, and is removed if it
+// fails a later one. A board keeps its record holders and the 10 fastest other kernels.
 #include "coordinator/core/leaderboard.h"
 
 #include <algorithm>

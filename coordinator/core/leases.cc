@@ -1,3 +1,7 @@
+// A restarted coordinator waits `lease_ms` for its workers before it requeues their jobs. Such a
+// requeue is not a failure, and neither is a job that its worker returns. A worker that registers
+// again keeps each job for which no later attempt has started. After `warpsmith restore`, no
+// earlier lease is adopted.
 #include "coordinator/core/leases.h"
 
 #include <algorithm>

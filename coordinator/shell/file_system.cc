@@ -1,3 +1,5 @@
+// A mount whose locks do not exclude other hosts is refused, because two coordinators could corrupt
+// the store. A file system of an unknown type counts as local.
 #include "coordinator/shell/file_system.h"
 
 #include <fmt/format.h>

@@ -1,3 +1,8 @@
+// The coordinator turns off its role's idle, statement and transaction timeouts, and keeps the
+// leader's connection busy for proxies. It refuses a pooler in transaction mode by comparing server
+// processes, so a busy pooler can pass by chance. A standby counts as present while its session
+// exists, even if its process is frozen. A former leader exits with status 4, and its supervisor
+// restarts it as a standby. A leader also stops if the database has lost one of its commits.
 #include "coordinator/shell/postgres_store.h"
 
 #include <atomic>

@@ -1,3 +1,6 @@
+// One connection serves both writes and checkpoints. A second would raise the throughput, but
+// complicate recovery from a full disk. Pages have the default size, because larger ones would
+// double the bytes of each small commit.
 #include "coordinator/shell/sqlite_store.h"
 
 #include <fmt/format.h>

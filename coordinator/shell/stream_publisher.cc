@@ -1,3 +1,6 @@
+// Each run and learner incarnation has one stream, warpsmith:CLUSTER:RUN:INCARNATION. Lost entries
+// are republished within 2 s, and all entries after 15 s without progress. Unclaimed streams are
+// deleted a minute after start-up.
 #include "coordinator/shell/stream_publisher.h"
 
 #include <fmt/format.h>

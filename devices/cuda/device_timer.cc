@@ -1,3 +1,5 @@
+// The gate kernel holds up to 480 commands or 64 runs. If it expires after 50 ms, the times are
+// discarded. A run of more than 900 commands opens the gate early.
 #include "devices/cuda/device_timer.h"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 // What time is on the host's lane. Where the lane is one core, candidate and baseline each are one
 // thread's work, and a run's time is the CPU time that the kernel charged for it: what other
 // processes take of the core in between does not count. Where threads share the work, CPU time says
-// nothing about how well they share it, and time is the wall clock's. docs/internals.md gives
+// nothing about how well they share it, and time is the wall clock's. README.md gives
 // the reasons.
 #pragma once
 

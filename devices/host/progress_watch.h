@@ -1,5 +1,15 @@
 // Tells a run that hangs from one that only the host device cannot finish. A block or a Triton
 // program that starts is progress. Pure, and not shared among threads.
+//
+// A valid kernel that only the host device cannot finish is `needs_gpu`, and not a timeout:
+// - No block has started for half of the time limit, and the source has an atomic, a fence or a
+//   volatile store. Its blocks presumably wait for later ones, as in a grid-wide barrier.
+// - Blocks or Triton programs still finish at a steady rate when the limit comes. A Triton kernel
+//   without a `while` loop needs no such evidence.
+// - Slow blocks or runs have finished, or the threads of a launch with at most 16,384 still finish.
+//
+// A run in which nothing finishes for most of the limit cannot be told from an endless loop, and is
+// a timeout. So are slow blocks that read the clock, because they may be as slow on a GPU.
 #pragma once
 
 #include <algorithm>

@@ -1,3 +1,8 @@
+// Two accesses to one byte do not race if both are atomic or volatile, or if the write stores the
+// value that the byte already has. The checker runs a few blocks before a verification's first
+// launch of a kernel. It therefore misses a race that occurs only in inner blocks of the grid, on
+// an input pattern, in a later run or after a kernel's fourth launch in a plan. It also gives up on
+// a launch whose checked blocks take over 2 s.
 #include "devices/host/race_checker.h"
 
 #include <chrono>

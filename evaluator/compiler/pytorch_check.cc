@@ -1,3 +1,7 @@
+// The check skips device code, and libraries such as CUTLASS and Thrust. In a file that includes
+// one of those, it reports only errors about PyTorch's names. It wrongly refuses an implicit
+// conversion between at::Half and half in host code. CUDA Agent's binding_registry.h counts as
+// torch/extension.h.
 #include "evaluator/compiler/pytorch_check.h"
 
 #include <algorithm>

@@ -1,3 +1,6 @@
+// The constructor's sizes are halved until a case fits 16 MiB. Sizes that had to change shrink
+// further to keep the reference fast, and stay multiples of 256 where they can. The verdict at
+// these sizes replaces the first failure.
 #include "evaluator/core/own_widths.h"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 // How candidates are timed on a kind of device: what follows from its properties
 // (common/model/devices/device_kind.h), in numbers. Where a candidate has its device to itself,
 // whatever is odd about its times is its own; where it shares cores with the system, much of it is
-// not, and a verdict needs more. docs/internals.md explains the host's numbers.
+// not, and a verdict needs more. devices/host/README.md explains why.
 #pragma once
 
 #include "common/base/clock.h"

@@ -1,3 +1,21 @@
+// The input patterns of docs/evaluation.md follow these rules:
+// - Other axes apply only if an operator of the reference ranks or scans, as topk and cumsum do.
+// - A constant c is drawn between c/2 and c, and a zero from [0, 0.5). Drawn constants require only
+//   finite results. Distinct indices are only reordered within their rows.
+// - The clustered, equal-row and offset patterns create ties. They are skipped if floating-point
+//   inputs produce an integer output that is not compared by index_by_value, quantized or ulp.
+// - The widened patterns use the largest scale at which the reference is finite and no
+//   exponential's argument exceeds 20. Their tolerance is at least 2 %.
+// - The baseline's error on a pattern widens the bounds, and an explicit atol grows with the
+//   output's RMS. A draw on which eager PyTorch itself exceeds the bounds does not count.
+// - An offset goes to the largest floating-point input without `fan`. It is the largest of 1,024,
+//   256, 128, 32 and 8 standard deviations at which eager PyTorch stays within the tolerance. The
+//   maximum is 256 for float16, 32 for bfloat16, and 8 for fp8 or an index_by_value output, but a
+//   negative offset may always reach 128. With an exact, quantized or ulp output, both offsets are
+//   8.
+// - An offset's bounds allow for a sequential sum's error, which grows linearly with the offset,
+//   whereas a one-pass variance's error grows with its square. Where an offset may saturate the
+//   outputs, the absolute tolerance of the task's own distribution still applies.
 #include "evaluator/oracle/arrangement.h"
 
 #include <c10/core/InferenceMode.h>

@@ -1,3 +1,9 @@
+// The two verification runs of a case are compared with fp64. Every other checked output first
+// meets PyTorch's result without TF32, at half of each bound. PyTorch's own error takes at most the
+// other half, so such an output is within the bounds of fp64 too. fp64 decides every output that
+// fails there, or has bounds per row. Timed outputs are first compared with the baseline's, with
+// bounds widened by twice its error, except for one random buffer set per round. `exact` and
+// `index_by_value` use the reference's own dtypes, and a bool must be 0 or 1.
 #include "evaluator/oracle/case_judge.h"
 
 #include <algorithm>

@@ -1,3 +1,6 @@
+// The charge, `fixed_us` in a record, is 5 us, plus 0.25 us per input and 1 us per output or temp.
+// It is measured only if an output or temp takes 32 MiB. Subtracting it from the baselines instead
+// would make a tiny task's speed-up a ratio of two noise terms.
 #include "evaluator/oracle/empty_call.h"
 
 #include <c10/core/InferenceMode.h>

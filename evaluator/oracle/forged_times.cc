@@ -1,3 +1,11 @@
+// Reported times must be positive and sum to no more than the oracle's wait. In confirmations and
+// below the roofline bound, the oracle also times about 5 ms of back-to-back runs. These fill all
+// buffer sets at once and do not compare in-place outputs. A kernel could share work there, but it
+// gains only if it also forges timings.
+//
+// A GPU confirmation checks the timed runs too. Among the fastest 10 %, at least one must have a
+// wall time within its reported time, the IPC round trip and the slack. Plans with library steps
+// get another 100 us, and up to 100 us per step counts as noise rather than forgery.
 #include "evaluator/oracle/forged_times.h"
 
 #include <algorithm>

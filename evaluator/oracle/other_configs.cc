@@ -1,3 +1,11 @@
+// Each configuration is verified on each listed case, at any depth. Only the measured one also gets
+// the input patterns and the unlisted case. Several autotuners vary one at a time. A configuration
+// that exceeds a resource or fails in ptxas is skipped, as in Triton.
+//
+// A record's `tuned` counts these configurations as `unchecked`: those that time out or meet a
+// limit, all after the third timeout or after number 256, and, except in a confirmation, those
+// beyond a GPU's three minutes of compilation. Direct execution verifies configurations without
+// counting them.
 #include "evaluator/oracle/other_configs.h"
 
 #include <algorithm>

@@ -1,3 +1,7 @@
+// A package's key covers the reference, the shapes, the precision, the architecture, the GPU model
+// and the libraries' versions. CPU packages use the candidates' instruction set: x86-64-v4 where
+// the CPU has it, and otherwise v3. Without a v4 package, the oracle times an existing v3 package
+// and logs a warning.
 #include "evaluator/oracle/packages.h"
 
 #include <iostream>

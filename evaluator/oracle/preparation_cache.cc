@@ -1,3 +1,10 @@
+// A task's lint, the bounds of each case and each input pattern are separate parts, which lie in
+// the cache's folder `prepared`. A key covers the task, the oracle's build, and the device's model,
+// memory and driver. Oracles that meet a new task together divide its patterns among themselves. A
+// part that runs out of memory is not stored, and is tried again after ten minutes.
+//
+// The bounds include the reference's rough time, from which timeouts follow. A task that was
+// prepared on busy cores therefore keeps longer timeouts until the folder is deleted.
 #include "evaluator/oracle/preparation_cache.h"
 
 #include <fcntl.h>

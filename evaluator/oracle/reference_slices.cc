@@ -1,3 +1,7 @@
+// An fp64 run that would take over 1/16 of the device's memory is cut into slices of about 1/32,
+// along an axis that all outputs share. The tests of that axis are experiments and not a proof. A
+// reference is never sliced if it has integer or strided inputs, indexes a tensor, asserts a range,
+// or runs in Python.
 #include "evaluator/oracle/reference_slices.h"
 
 #include <algorithm>

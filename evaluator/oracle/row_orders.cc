@@ -1,3 +1,6 @@
+// The strided pattern has eight variants. They cover power-of-two block sizes with loads of 1, 2,
+// 4, 8 or 16 elements, three times a power of two with loads of 1 or 4, and five times a power of
+// two with scalar loads. An evaluation runs until the largest input has had all of them.
 #include "evaluator/oracle/row_orders.h"
 
 #include <ATen/ATen.h>

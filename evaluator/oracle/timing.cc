@@ -1,3 +1,13 @@
+// The baseline is first timed alone, and earlier evaluations' rounds are reused while a fresh one
+// agrees with them. When timing ends early, uncounted rounds complete the depth's minimum, so that
+// a slow kernel gets as many checked runs as a fast one. A case may use four times its budget to
+// reach that minimum.
+//
+// A candidate's own spread never invalidates a SLOWER result or the last attempt, and neither do
+// too few rounds in that attempt. The interval widens instead, because a candidate could otherwise
+// get itself masked. On a GPU, a candidate can also move the clock. The last attempt then times the
+// baselines again without it, and counts if they are as steady and as fast as before. An uneven
+// load does not use up an attempt.
 #include "evaluator/oracle/timing.h"
 
 #include <algorithm>

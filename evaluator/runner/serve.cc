@@ -1,3 +1,9 @@
+// An earlier candidate may have corrupted PyTorch's memory, so the runner tests cuBLAS and cuDNN on
+// fixed data before each module's first run. A plan with library steps is retried in a fresh runner
+// if it fails that test, loses a reused runner, or is refused by one. If PyTorch runs out of
+// memory, the outcome is `resource_error` when the device still had the plan's unused temp
+// allowance free, and `infrastructure(out_of_memory)` otherwise. Uncorrectable ECC and NVLink
+// errors count against the device.
 #include "evaluator/runner/serve.h"
 
 #include <utility>

@@ -1,3 +1,7 @@
+// A key is a SHA-256 of the source, the device kind, the architecture, the toolkit's version and
+// Warpsmith's compiler. Binaries, compile errors and rejections are kept on disk, exceeded limits
+// only in memory, and infrastructure failures nowhere. Entries are files that are renamed into
+// place, so sharing the folder needs no locks, and a corrupt entry costs one miss.
 #include "evaluator/shell/compile_cache.h"
 
 #include "common/runtime/log.h"

@@ -1,3 +1,8 @@
+// An oracle that dies, or is silent for 180 s between stages, is restarted with backoff. After
+// three deaths without an evaluation, a fresh oracle runs a trivial control task. If that fails
+// too, the device is quarantined for 60 s, doubling up to 10 minutes. Otherwise, a task with three
+// deaths in a row is quarantined for 10 minutes, and its evaluations end as `bad_task`. A reference
+// that fails a device-side assertion is quarantined at once, and its oracle is replaced.
 #include "evaluator/shell/lane.h"
 
 #include <fmt/format.h>

@@ -1,3 +1,7 @@
+// CUTLASS gets up to half of the memory above a worker's minimum. The rest raises the compilers'
+// reserve and the limits of baseline builders and of the running candidate. A worker with too
+// little memory lowers these, down to 1 GiB each. Without a limit, the plan divides twice the
+// machine's memory.
 #include "evaluator/shell/resource_plan.h"
 
 #include <algorithm>

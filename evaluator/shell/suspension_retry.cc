@@ -1,3 +1,6 @@
+// A gap of over 0.2 s between two readings of the supervisor's clock is a suspension. The repeated
+// evaluation keeps its seed. A fault that no clock can cause, such as a wrong output, needs no
+// repetition. After four suspended evaluations, a failure is `infrastructure(too_noisy)`.
 #include "evaluator/shell/suspension_retry.h"
 
 #include <variant>

@@ -1,3 +1,7 @@
+// Gathers and pooling windows of up to 128 elements are inlined like element-wise nodes. Outputs
+// that read the same data share a kernel. Temps are reused after their last reader. An in-place
+// output is written directly if each thread reads only the elements that it writes, and is
+// otherwise copied from a temp.
 #include "generator/fusion/groups.h"
 
 #include <algorithm>

@@ -1,3 +1,9 @@
+// A GPU's default for a matrix product is the library's, because the tiled kernel has no pipeline
+// and no wgmma. That kernel serves the search, and tasks that forbid library steps. A matrix-vector
+// product is a reduction instead if that saves a launch. On the host device, small products and
+// convolutions become register-blocked SIMD loops. Library steps take whole buffers, so a
+// transposed first operand, a product with two batch axes and a slice of packed weights each cost a
+// copy.
 #include "generator/fusion/passes.h"
 
 #include <algorithm>

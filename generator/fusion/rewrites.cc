@@ -1,3 +1,6 @@
+// Rewrites see the masks in the reference, but not an input that is drawn as a triangle. A sum does
+// not move through padded pooling or batch statistics. Folded weights are recomputed in every call.
+// A task with `propagate_nan` keeps the zeros of diagonal and triangular products.
 #include "generator/fusion/rewrites.h"
 
 #include "generator/fusion/algebra/algebra.h"

@@ -1,3 +1,9 @@
+// A GPU keeps a row in registers, in a block's shared memory, or from compute capability 9.0 in
+// that of a thread block cluster. An H200's cluster holds 1.6 MiB, an A100's block 159 KiB, and a
+// register tile 4,096 float32 or 2,048 16-bit values of each strided row. A row that fits no cache
+// is read once per pass. By default, so is a strided row of under 8 elements, and a row whose
+// reduction is split because the rows are too few to fill the device. Outside registers, a softmax
+// is online, so a logsumexp needs one pass and no cache.
 #include "generator/fusion/row_schedule.h"
 
 #include <algorithm>

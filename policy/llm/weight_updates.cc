@@ -1,3 +1,7 @@
+// A rejected checkpoint holds the run until it is removed or a newer one loads, and one that
+// crashes the server twice is skipped. Replies in flight continue after another prefill, and record
+// their oldest version. A worker that crashes during a load leaves the server paused until another
+// worker takes over.
 #include "policy/llm/weight_updates.h"
 
 #include <algorithm>

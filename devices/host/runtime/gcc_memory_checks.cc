@@ -1,3 +1,12 @@
+// An access needs its type's alignment, up to 16 bytes. Every array and struct variable starts at
+// the alignment of the widest access that fits it, because kernels rely on that on a GPU. The shim
+// checks atomics, load_vec, store_vec and copy_async itself.
+//
+// The checks have these limits:
+// - g++ does not vectorize a loop that contains a check.
+// - A pointer that changes its type through a union or memcpy may go unchecked.
+// - A pointer to dynamic shared memory that passes through memory, an integer or a call that is not
+//   inlined is checked only in the 100 KiB after the start of that memory.
 #include "devices/host/runtime/gcc_memory_checks.h"
 
 #include "devices/host/runtime/gcc_accesses.h"

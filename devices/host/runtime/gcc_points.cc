@@ -2,6 +2,15 @@
 // not change the code that is timed. A point whose gate is shut costs a comparison and a branch not
 // taken. What was found is told to HostCompiler as the absolute symbol warpsmith_found (protocol.h:
 // Trait).
+//
+// A point precedes each store to a location that was just loaded. The method misses these races:
+// - The load and the store share no pointer or variable within one function.
+// - The race begins after a store's first 2,048 executions in a launch.
+// - A race between blocks does not involve the first block to reach one of the first three points.
+// - The kernel has over 16 KiB of local arrays and no barrier, so its threads do not fit on fibers.
+// - A block depends on earlier blocks, and the kernel has a fence, a volatile load or an atomic
+//   whose result it uses. Such blocks keep their order.
+// - A memory fence is missing. The CPU orders stores anyway.
 
 #include "devices/host/runtime/gcc_points.h"
 

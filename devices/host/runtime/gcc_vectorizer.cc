@@ -1,3 +1,19 @@
+// g++'s own loop vectorizer cannot run threads in lanes, because 32-bit indices wrap and a
+// grid-stride loop lies inside the loop over threads. AVX-512 gives 16 lanes and AVX2 gives 8, or
+// half as many with per-thread 64-bit values. Unit strides, vector types and strides of up to 4
+// become masked accesses. A gather, a libm call or a division of per-thread integers becomes a
+// scalar loop over the active lanes. A fault in the vector loop names only the block.
+//
+// A kernel stays scalar in these cases:
+// - It has a barrier, warp operation, atomic, volatile access, printf, switch or 128-bit integer,
+//   or calls a __noinline__ function that accesses memory.
+// - It has a local array of over 32 bytes, or one that loops of at most four iterations do not turn
+//   into scalars.
+// - One of its loops accesses per-thread memory, but none of it coalesced. g++ may vectorize that
+//   loop within the thread if it has no calls and checks. g++ keeps the bounds check of a plain
+//   local array, so fast kernels hold their elements in a `vec`.
+// - It has no coalesced access, or over a seventh of its statements need the loop over lanes.
+// - blockDim.x is below 4, an index is divided by a run-time value below 4, or the CPU lacks AVX2.
 #include "devices/host/runtime/gcc_vectorizer.h"
 
 #include "devices/host/runtime/gcc_work_counts.h"

@@ -1,3 +1,5 @@
+// Masked lanes count, and so do the polynomials of the math functions. Triton kernels are
+// interpreted, so a profile has their times but no counts.
 #include "devices/host/runtime/gcc_work_counts.h"
 
 #include <array>

@@ -1,3 +1,14 @@
+// These rules apply on both devices:
+// - Two steps that use the same memory must be ordered if one of them writes it.
+// - The caller's stream must wait for the outputs. In Python, a side stream must also wait for the
+//   caller's stream before it reads an argument.
+// - A step cannot use memory after cudaFree, or a destroyed tensor's memory once PyTorch may have
+//   reused it. Such a pointer is found once another tensor has been allocated, and only in a step's
+//   arguments.
+//
+// A launcher's inputs, and a synchronous copy from pageable memory, count as complete on all
+// streams. Concurrent kernels may change the same byte if the source has any atomic or inline
+// assembly.
 #include "evaluator/recorder/core/stream_hazards.h"
 
 #include <fmt/format.h>

@@ -1,3 +1,6 @@
+// Each allocation becomes a temp with its own guard pages. If that would take more than 64 buffers
+// or waste much memory, allocations take turns in fewer temps, or share one with checked gaps. A
+// pointer that a kernel stores in device memory then does not keep its allocation alive.
 #include "evaluator/recorder/core/temp_layout.h"
 
 #include <fmt/format.h>

@@ -1,3 +1,10 @@
+// cuBLAS is limited to floating-point GEMM and its strided batches. All FAST and TENSOR_OP modes
+// mean TF32. A float32 result of 16-bit matrices needs alpha 1 and beta 0. cublasLtMatmul gets the
+// heuristic's algorithm. Its epilogues are BIAS, RELU_BIAS and GELU_BIAS, with beta 0 and one
+// packed column-major result.
+//
+// A step that requests no math mode follows the task's `precision`, or under `load_kernel`
+// PyTorch's settings. An output with a `compare` rule turns the default TF32 off.
 #include "evaluator/recorder/runtime/matrix_products.h"
 
 #include <algorithm>

@@ -1,3 +1,5 @@
+// cudaOccupancyMaxActiveClusters is an estimate, because a request does not say how multiprocessors
+// are grouped.
 #include "evaluator/recorder/runtime/occupancy.h"
 
 #include <algorithm>

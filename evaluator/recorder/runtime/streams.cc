@@ -1,5 +1,9 @@
 // The rules of capture follow "Creating a Graph Using Stream Capture" in the CUDA Programming
 // Guide. core/stream_order.h applies the rules of ordering to what this file records.
+//
+// A graph holds only the steps of its capturing streams, and cannot be launched inside another
+// capture. A call that CUDA forbids during a capture returns CUDA's error. Of the calls that a
+// global capture forbids on other streams, only cudaMalloc and cudaFree fail.
 #include "evaluator/recorder/runtime/streams.h"
 
 #include <algorithm>

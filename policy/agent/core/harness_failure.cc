@@ -1,3 +1,11 @@
+// A 429 is retried until the episode ends, and so is an overload once the server has replied. The
+// waits extend the time limit by up to ten minutes, or by the limit itself if that is less. In
+// training, they extend nothing and `patience_s` applies. A score names these causes:
+// - A rate limit or a server's error: the episode ended after one, or reached its time limit after
+//   longer waits than it gets back.
+// - A full context, a rejected request or a reply's token limit: the episode ended after one.
+// - A failure of the evaluator: the episode has no correct kernel, and its last attempt got no
+//   verdict. The first five such attempts do not count against the budget.
 #include "policy/agent/core/harness_failure.h"
 
 #include <algorithm>

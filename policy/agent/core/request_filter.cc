@@ -1,3 +1,10 @@
+// An unknown field passes unless its name suggests a model, a price, an address, a file or code. A
+// trained model gets only the conversation and the tools. Only the headers of the provider's
+// protocol pass, such as anthropic-beta. A link to an image or file becomes a note that it was left
+// out. So does an inline image for a trained model, or after one failed request with an image. A
+// request without a token limit gets none, unless the run sets `max_tokens` or the model is trained
+// or embedded. An agent in training may not force a tool call, because constrained decoding changes
+// the log-probabilities.
 #include "policy/agent/core/request_filter.h"
 
 #include <algorithm>

@@ -236,7 +236,7 @@ void AddWorkspace(CLI::App* app, Invocation* action) {
   auto [command, options] = Add<WorkspaceOptions>(
       app, action, "workspace", "make a folder in which a coding agent writes a kernel",
       "warpsmith workspace problem.py work\n  warpsmith workspace suites/starter.yaml softmax_rows "
-      "work --coordinator HOST:7400\n  warpsmith workspace optimized/kernel_2.json work\n\nThe "
+      "work --coordinator HOST:7411\n  warpsmith workspace optimized/kernel_2.json work\n\nThe "
       "command executes the problem's Python code. See docs/agents.md.",
       "0 success; 2 bad input; 3 missing dependency; 4 the cluster or its device is "
       "unavailable;\n5 "
