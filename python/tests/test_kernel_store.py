@@ -1,6 +1,8 @@
 """`warpsmith kernel-store` changes exactly the named kernels, and `--kernel` rejects bad input."""
 
 import json
+import subprocess
+import sys
 
 import pytest
 from handwritten_entries import GATE, entry_for, gate_region
@@ -35,6 +37,21 @@ def test_kernels_are_listed_disabled_enabled_and_removed(tmp_path, capsys):
     assert disabled() == {first.name: False}
     run("remove", first.name)
     assert "has no kernels" in run("list")
+
+
+def test_the_command_loads_neither_pytorch_nor_sympy(tmp_path):
+    entry = entry_for(gate_region(), GATE)
+    Store(tmp_path).add(entry)
+    program = (
+        "import sys\n"
+        "from warpsmith.optimizer.store_command import main\n"
+        "for action in ('list', 'disable', 'remove'):\n"
+        "    assert main([action, *sys.argv[1:]]) == 0\n"
+        "assert not {'torch', 'sympy'} & sys.modules.keys()"
+    )
+    words = [sys.executable, "-c", program, entry.name, f"--store={tmp_path}"]
+    output = subprocess.run(words, stdout=subprocess.PIPE, text=True, check=True).stdout
+    assert output.count(entry.name[:8]) == 3
 
 
 @pytest.mark.parametrize(

@@ -6,6 +6,7 @@ for everything that is not replaced.
 | Module | Job |
 |---|---|
 | `operations` | Lists the operations that a region may contain. |
+| `views` | Lists the operations that are views. |
 | `compared_values` | Pins the operations whose results a backward pass compares. |
 | `round_trips` | Keeps Inductor from removing a conversion to a narrower float and back. |
 | `partition` | Cuts a graph into groups of nodes. |

@@ -16,7 +16,7 @@ from typing import Any
 
 import torch
 
-from warpsmith.backend import compared_values, operations, partition, sizes
+from warpsmith.backend import compared_values, operations, partition, sizes, views
 from warpsmith.backend.internals import fake_values, schemas
 from warpsmith.backend.operations import Role, memory_order, name_of, value_of
 from warpsmith.backend.region import Region
@@ -24,7 +24,7 @@ from warpsmith.importer.problem import DTYPES
 
 aten = torch.ops.aten
 _IGNORED_KEYWORDS = ("device", "layout", "pin_memory", "memory_format", "non_blocking")
-_LAYOUT_VIEWS = operations.RESHAPES | operations.PERMUTATIONS
+_LAYOUT_VIEWS = views.RESHAPES | views.PERMUTATIONS
 
 
 @dataclass(frozen=True)
@@ -206,7 +206,7 @@ class _Terms:
 
     def _step(self, node: Any) -> _Term:
         name, shape = name_of(node), getattr(value_of(node), "shape", ())
-        if name in operations.SPLITS:
+        if name in views.SPLITS:
             return self._piece(node)
         args, kwargs = torch.fx.map_arg((node.args, node.kwargs), self.of)
         if name.startswith("native_group_norm"):
@@ -215,9 +215,9 @@ class _Terms:
                 _contiguous(term) if isinstance(term, _Term) and _reorders(given) else term
                 for given, term in zip(node.args, args, strict=True)
             )
-        if name in operations.RESHAPES:
+        if name in views.RESHAPES:
             return _reshape(args[0], shape)
-        if name in operations.PERMUTATIONS:
+        if name in views.PERMUTATIONS:
             return _permute(args[0], _order_of(name, len(shape), args[1:]))
         if name == "expand":
             return _Term(node.target, (args[0], list(shape)), shape=shape)

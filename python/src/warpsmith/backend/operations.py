@@ -9,15 +9,12 @@ from typing import Any
 import torch
 
 from warpsmith.backend.internals import fake_values, schemas
+from warpsmith.backend.views import VIEWS
 from warpsmith.graphs.decompositions import POINTWISE
 from warpsmith.graphs.support import unsupported_reason
 
 _MAX_RANK = 8
 
-RESHAPES = frozenset("view _unsafe_view reshape squeeze unsqueeze alias detach".split())
-PERMUTATIONS = frozenset("permute t transpose".split())
-SPLITS = frozenset("split split_with_sizes unbind".split())
-VIEWS = RESHAPES | PERMUTATIONS | SPLITS | {"expand", "slice", "select", "diagonal", "unfold"}
 COPIES = frozenset(["clone", "lift_fresh_copy"])
 LOW_MEMORY_POOL = "_low_memory_max_pool_with_offsets"
 _FACTORIES = frozenset("full scalar_tensor arange iota zeros ones".split())

@@ -12,6 +12,8 @@ slots therefore compute the same function, whether they came from static or from
 
 An argument is {"value": name}, {"size": slot}, {"dtype": name}, {"float": text}, a list, or a
 JSON constant. The inputs are named x0, x1, ..., and the results of the steps t0, t1, ...
+
+Describing a region does not load PyTorch, so that `warpsmith kernel-store` starts quickly.
 """
 
 from __future__ import annotations
@@ -24,10 +26,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-import torch
-
-from warpsmith.backend import operations, sizes
-from warpsmith.backend.internals import schemas
+from warpsmith.backend import sizes
+from warpsmith.backend.views import VIEWS
 
 
 def digest(value: Any) -> str:
@@ -64,6 +64,8 @@ class Step:
 
 
 def _operator(name: str) -> Any:
+    import torch
+
     if name == "getitem":
         return operator.getitem
     packet, overload = name.split(".")
@@ -124,10 +126,12 @@ class Region:
     def operations(self) -> list[str]:
         """The name of each step that is no view."""
         names = [step[0].partition(".")[0] for step in self._members["steps"]]
-        return [name for name in names if name not in operations.VIEWS and name != "getitem"]
+        return [name for name in names if name not in VIEWS and name != "getitem"]
 
     @property
     def has_indexing(self) -> bool:
+        from warpsmith.backend import operations
+
         return any(map(operations.is_indexing, self.operations))
 
     def slots(self, dims: Mapping[str, Any]) -> list[Any]:
@@ -156,6 +160,8 @@ class Region:
             text = self.sizes[given["size"]]
             return int(text) if text.lstrip("-").isdigit() else Size(text)
         if "dtype" in given:
+            import torch
+
             return getattr(torch, given["dtype"])
         return Value(given["value"]) if "value" in given else float(given["float"])
 
@@ -172,6 +178,10 @@ class Region:
 
     def module(self, dims: Mapping[str, int], device: Any) -> Any:
         """Returns a GraphModule that computes the tuple of outputs with PyTorch's operations."""
+        import torch
+
+        from warpsmith.backend.internals import schemas
+
         graph = torch.fx.Graph()
         nodes = {f"x{index}": graph.placeholder(f"x{index}") for index in range(len(self.inputs))}
 

@@ -10,12 +10,8 @@ import re
 from collections.abc import Container, Mapping, Sequence
 from typing import Any
 
-import sympy
-import torch
-
 _SYNTAX = re.compile(r"(?:n\d+|min\(|max\(|\d+|[-+/(),]|\*(?!\*))+")
 _DIMENSION = re.compile(r"(?:(\d+)\*)?(n\d+)")
-_FUNCTIONS = {"__builtins__": {}, "min": torch.sym_min, "max": torch.sym_max}
 
 
 class Inexpressible(ValueError):
@@ -47,6 +43,8 @@ def parameterize(
 
     A size is an integer or a SymPy expression. Only those in `available` define dimensions.
     """
+    import sympy
+
     known: list[tuple[Any, Any]] = []
     sources: list[tuple[Any, int]] = []
     symbolic = dict.fromkeys(size for size in sizes if not isinstance(size, int))
@@ -77,9 +75,16 @@ def _compiled(texts: tuple[str, ...]) -> Any:
     return compile(f"[{','.join(texts).replace('/', '//')}]", "<sizes>", "eval")
 
 
+@functools.cache
+def _functions() -> dict[str, Any]:
+    import torch
+
+    return {"__builtins__": {}, "min": torch.sym_min, "max": torch.sym_max}
+
+
 def evaluate(texts: tuple[str, ...], dims: Mapping[str, Any]) -> list[Any]:
     """Returns the value of each text. Symbolic dimensions get no guard."""
-    values: list[Any] = eval(_compiled(texts), _FUNCTIONS, dims)
+    values: list[Any] = eval(_compiled(texts), _functions(), dims)
     return values
 
 

@@ -2,6 +2,7 @@
 
 Each entry is one JSON file, `DEVICE/KEY-NAME.json`, which is written under a temporary name and
 then renamed. There is no index, so processes need no lock and version control has no conflicts.
+Listing and changing entries does not load PyTorch.
 """
 
 from __future__ import annotations
@@ -17,19 +18,21 @@ import uuid
 import warnings
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any
-
-import torch
+from typing import TYPE_CHECKING, Any
 
 from warpsmith import installation
 from warpsmith.backend.region import Region, digest
-from warpsmith.execution.executor import Executor
+
+if TYPE_CHECKING:
+    from warpsmith.execution.executor import Executor
 
 FORMAT = 1
 
 
 def device_name(device: Any) -> str:
     """Returns the GPU's model, or "host" for any CPU."""
+    import torch
+
     device = torch.device(device)
     return str(torch.cuda.get_device_name(device)) if device.type == "cuda" else "host"
 
@@ -68,8 +71,11 @@ class Entry:
         return {"format": FORMAT, "checksum": digest(members), "entry": members}
 
     @classmethod
-    def from_json(cls, data: Any) -> Entry:
-        """Raises ValueError if the data is damaged or has another format."""
+    def from_json(cls, data: Any, *, check_operators: bool = True) -> Entry:
+        """Raises ValueError if the data is damaged or has another format.
+
+        `check_operators` loads PyTorch, and also rejects a region with an operator that it lacks.
+        """
         if not isinstance(data, Mapping) or data.get("format") != FORMAT:
             raise ValueError(f"it is no kernel entry of format {FORMAT}")
         if digest(data.get("entry")) != data.get("checksum"):
@@ -79,7 +85,7 @@ class Entry:
             members = {name: value for name, value in data["entry"].items() if name in known}
             members["region"] = Region.from_json(members["region"])
             entry = cls(**members)
-            entry.region.steps()
+            _ = entry.region.steps() if check_operators else entry.region.operations
         except (AttributeError, LookupError, TypeError) as error:
             raise ValueError(f"this version cannot use it: {error}") from None
         return entry
@@ -97,6 +103,8 @@ class Entry:
 
     @functools.cached_property
     def executor(self) -> Executor:
+        from warpsmith.execution.executor import Executor
+
         return Executor({"evaluation": self.record, **self.record["judged"]})
 
     @functools.cached_property
@@ -153,10 +161,10 @@ def by_preference(entries: Sequence[Entry]) -> list[Entry]:
 
 
 @functools.lru_cache(maxsize=4096)
-def _read(path: pathlib.Path, version: tuple[int, ...]) -> Entry | None:
+def _read(path: pathlib.Path, version: tuple[int, ...], check_operators: bool) -> Entry | None:
     """Returns None and warns if a file is unusable. The cache makes that one warning."""
     try:
-        return Entry.from_json(json.loads(path.read_bytes()))
+        return Entry.from_json(json.loads(path.read_bytes()), check_operators=check_operators)
     except (OSError, ValueError, RecursionError) as error:
         warnings.warn(f"Warpsmith ignores the stored kernel {path}: {error}", stacklevel=1)
         return None
@@ -187,15 +195,16 @@ class Store:
         for path in self.path.glob(f"*/{entry.region.key}-{entry.name}.json"):
             path.unlink(missing_ok=True)
 
-    def entries(self) -> list[Entry]:
-        """Returns the usable entries for all devices."""
+    def entries(self, *, check_operators: bool = True) -> list[Entry]:
+        """Returns the usable entries for all devices. The argument is that of `Entry.from_json`."""
         found = []
         for path in sorted(self.path.glob("*/[!.]*.json")):
             try:
                 status = path.stat()
             except OSError:  # Another process has removed the file.
                 continue
-            found.append(_read(path, (status.st_ino, status.st_mtime_ns, status.st_size)))
+            version = (status.st_ino, status.st_mtime_ns, status.st_size)
+            found.append(_read(path, version, check_operators))
         return list(filter(None, found))
 
     def find(self, region: Region, dims: Mapping[str, int], device: Any) -> list[Entry]:

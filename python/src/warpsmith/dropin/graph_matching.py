@@ -9,11 +9,11 @@ from typing import Any
 
 import torch
 
-from warpsmith.backend import operations
+from warpsmith.backend import operations, views
 from warpsmith.backend.internals import schemas
 from warpsmith.backend.operations import name_of, value_of
 
-_TRANSPARENT = operations.RESHAPES | operations.COPIES
+_TRANSPARENT = views.RESHAPES | operations.COPIES
 _IGNORED_ARGUMENTS = {"device", "layout", "pin_memory", "memory_format", "non_blocking"}
 
 

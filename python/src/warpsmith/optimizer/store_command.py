@@ -50,8 +50,8 @@ def _table(entries: Sequence[Entry]) -> str:
     return "\n".join("  ".join(map(str.ljust, row, widths)).rstrip() for row in cells)
 
 
-def _named(store: Store, prefix: str) -> Entry:
-    found = {one.name: one for one in store.entries() if prefix and one.name.startswith(prefix)}
+def _named(store: Store, stored: Sequence[Entry], prefix: str) -> Entry:
+    found = {one.name: one for one in stored if prefix and one.name.startswith(prefix)}
     if len(found) != 1:
         count = "several kernels whose names start" if found else "no kernel whose name starts"
         raise ValueError(f"{store.path} has {count} with `{prefix}`; `list` shows the names")
@@ -60,9 +60,10 @@ def _named(store: Store, prefix: str) -> Entry:
 
 def _run(store: Store, action: str, names: Sequence[str]) -> list[Entry]:
     """Returns the kernels that were listed or changed. A wrong name leaves all unchanged."""
-    entries = [_named(store, name) for name in names]
+    stored = store.entries(check_operators=False)
+    entries = [_named(store, stored, name) for name in names]
     if action == "list":
-        return entries or store.entries()
+        return entries or stored
     if not entries:
         raise ValueError(f"`{action}` needs the names of kernels, which `list` shows")
     if action != "remove":
