@@ -5,6 +5,8 @@ import random
 import re
 import shutil
 import tracemalloc
+from collections import Counter
+from functools import partial
 from importlib.metadata import distribution
 from pathlib import Path
 
@@ -14,6 +16,7 @@ import pytest
 from test_train_support import Client
 from transformers import AutoTokenizer
 
+from warpsmith_engine.chat_format import ChatFormat, Conversation
 from warpsmith_engine.errors import InputError
 from warpsmith_engine.train import conversation_files
 from warpsmith_engine.train.chat import ChatEncoder
@@ -248,3 +251,65 @@ def test_unusable_and_changed_files_are_errors(tmp_path: Path):
     write_lines(tmp_path / "rows", numbered(4))
     with pytest.raises(InputError, match="changed during the run"):
         files.read(0, 1)
+
+
+def rounds_with_reasoning(count, reasoning):
+    """Returns rounds in which a tool call has this reasoning, and the answer after it has none."""
+    _, _, call, verdict, answer, ask, _ = AGENT["messages"]
+    messages = [ask, call | {"reasoning_content": reasoning}, verdict, answer]
+    return parse_conversation({"messages": messages * count}, {})
+
+
+@pytest.mark.parametrize("name", ["qwen3", "gptoss"])
+def test_replies_fit_again_after_the_template_removes_long_reasoning(tiny_base, tmp_path, name):
+    chat, _ = with_real_template(tiny_base, tmp_path, name)
+    parsed = rounds_with_reasoning(5, "hm")
+    parsed.messages[1] = rounds_with_reasoning(1, "hm " * 1000).messages[1]
+
+    def samples(context):
+        encoded = chat.conversation(parsed, context)
+        ids = [one.ids[: sum(reply)] for one in encoded.sequences for reply in one.replies]
+        assert len(ids) + encoded.replies_too_long == 10
+        return ids
+
+    unlimited = samples(10**6)
+    for context in (len(unlimited[2]), len(unlimited[6]) - 1, len(unlimited[0])):
+        assert samples(context) == [ids for ids in unlimited if len(ids) <= context] != []
+
+
+def test_work_does_not_grow_with_what_lies_beyond_the_context(tiny_base, tmp_path, monkeypatch):
+    chat, _ = with_real_template(tiny_base, tmp_path, "qwen3")
+    encode, render, work = ChatFormat.encode, ChatFormat.render, Counter()
+
+    def counted_encode(self, text):
+        work["characters"] += len(text)
+        return encode(self, text)
+
+    def counted_render(self, conversation, count, generation_prompt=False):
+        work["messages"] += count
+        return render(self, conversation, count, generation_prompt)
+
+    def work_of(parsed):
+        work.clear()
+        assert chat.conversation(parsed, 800).replies_too_long > 0
+        return dict(work)
+
+    def tool_loop(count):
+        ask, *loop, _ = rounds_with_reasoning(1, "hm").messages
+        return Conversation([ask, *loop * count])
+
+    def long_message(role, count):
+        messages = [{"role": own, "content": "?"} for own in ("user", "assistant")]
+        messages[role]["content"] = "hm " * 1000 * count
+        return Conversation(messages)
+
+    monkeypatch.setattr(ChatFormat, "encode", counted_encode)
+    monkeypatch.setattr(ChatFormat, "render", counted_render)
+    for make in (
+        partial(rounds_with_reasoning, reasoning="hm"),
+        tool_loop,
+        partial(long_message, 0),
+        partial(long_message, 1),
+    ):
+        work_of(make(20))  # This fills the format's caches.
+        assert work_of(make(20)) == work_of(make(200)) != {}

@@ -5,7 +5,6 @@ The trainer teaches these tokens, and the embedded server and exports stop at th
 
 import contextlib
 import itertools
-import re
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from functools import cached_property
@@ -21,7 +20,6 @@ _MARKER = "WarpsmithReplyMarker"
 _QUESTION: Message = {"role": "user", "content": "user"}
 _ANSWER: Message = {"role": "assistant", "content": _MARKER}
 _CALL = {"id": "call00001", "type": "function", "function": {"name": "tool", "arguments": {}}}
-_INLINE_REASONING = re.compile(r"\s*(<think>)?(.*?)</think>\s*(.*)", re.DOTALL)
 
 
 @dataclass(frozen=True)
@@ -196,9 +194,10 @@ class ChatFormat:
 
     def _split_reasoning(self, text: str) -> tuple[str, str]:
         """Returns the reasoning and the answer. A reply omits the tag that its prompt opens."""
-        found = _INLINE_REASONING.fullmatch(text)
-        if found and (found[1] or self._opens_reasoning) and "<think>" not in found[2]:
-            return found[2].strip(), found[3]
+        head, closed, answer = text.lstrip().partition("</think>")
+        reasoning = head.removeprefix("<think>")
+        if closed and (reasoning != head or self._opens_reasoning) and "<think>" not in reasoning:
+            return reasoning.strip(), answer.lstrip()
         return "", text
 
     @cached_property

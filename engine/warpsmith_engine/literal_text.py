@@ -86,14 +86,15 @@ class LiteralText:
         The text is encoded in pieces that end inside the spelled tokens. That also works for a
         unigram model, which would find such a token in its ordinary vocabulary.
         """
-        pieces = [""]
+        parts: list[list[str]] = [[]]
         for index, part in enumerate(_PLACEHOLDER.split(text)):
             spelled = bytes.fromhex(part).decode(errors="replace") if index % 2 else part
             if index % 2 and spelled in self._added:
-                pieces[-1] += spelled[0]
-                pieces.append(spelled[1:])
+                parts[-1].append(spelled[0])
+                parts.append([spelled[1:]])
             else:
-                pieces[-1] += spelled
+                parts[-1].append(spelled)
+        pieces = ["".join(each) for each in parts]
         ids = encode(pieces[0])
         for piece in pieces[1:]:
             # SentencePiece adds a space at the start of a text, so a line feed takes that place.

@@ -62,11 +62,12 @@ ARROWS: dict[str, Arrows] = {
         "mcp_evaluation": ["client", "errors", "models", "sent_suites"],
         "mcp": ["client", "errors", "installation", "judging", "mcp_evaluation", "owner_only"],
         # These modules read run data through the client.
-        "run_data": ["client", "errors", "execution.triton_file", "prompts"],
-        "demonstrations": ["client", "errors", "run_data"],
+        "run_pages": ["client"],
+        "run_data": ["client", "execution.triton_file", "prompts", "run_pages"],
+        "demonstrations": ["client", "errors", "run_pages"],
         "scoring": ["errors", "installation"],
-        "scores": ["client", "errors"],
-        "run_metrics": ["client", "errors", "scores"],
+        "scores": ["client", "errors", "run_pages"],
+        "run_metrics": ["client", "errors", "run_pages", "scores"],
         "tensorboard": ["client", "run_metrics"],
         "wandb": ["client", "errors", "run_metrics"],
         "__init__": [
@@ -76,6 +77,7 @@ ARROWS: dict[str, Arrows] = {
     },
     "warpsmith_engine": {
         "architecture": ["errors"],
+        "json_limits": ["errors"],
         "messages": ["errors"],
         "literal_text": ["messages"],
         "chat_format": ["errors", "literal_text", "messages"],
@@ -85,12 +87,12 @@ ARROWS: dict[str, Arrows] = {
         "serve": [
             *("architecture", "attention_kernels", "device_lock", "errors", "expert_lora"),
             *("chat_format", "fused_norm", "imports", "messages", "models"),
-            *("api_key", "peft_folder", "token_rows"),
+            *("api_key", "json_limits", "peft_folder", "token_rows"),
         ],
         "train": [
             *("architecture", "attention_kernels", "device_lock", "errors", "expert_lora"),
             *("chat_format", "imports", "messages", "models"),
-            *("peft_folder", "token_rows"),
+            *("json_limits", "peft_folder", "token_rows"),
         ],
         "export": ["models", "train"],
     },

@@ -11,6 +11,7 @@ from starlette.requests import ClientDisconnect, Request
 from starlette.responses import Response
 from starlette.routing import Route
 
+from warpsmith_engine.json_limits import MAX_JSON_BYTES
 from warpsmith_engine.serve.protocol import (
     ApiError,
     Json,
@@ -88,7 +89,7 @@ class Api:
         return _json({"object": "list", "data": [card | common for card in cards]})
 
     async def _chat(self, request: Request) -> Response:
-        chat = parse_chat_request(parse_body(await request.body()), self._options.name)
+        chat = parse_chat_request(await _read_body(request), self._options.name)
         adapter = self._adapters.get(chat.model)
         if adapter is None and chat.model != self._options.name:
             raise _not_found(f"The model `{chat.model}` does not exist.", "model")
@@ -111,7 +112,7 @@ class Api:
             disconnect.cancel()
 
     async def _load_adapter(self, request: Request) -> Response:
-        body = parse_body(await request.body())
+        body = await _read_body(request)
         name, path = field(body, "lora_name", str), field(body, "lora_path", str)
         if not name or not path:
             raise _invalid("Both 'lora_name' and 'lora_path' must be provided.")
@@ -126,7 +127,7 @@ class Api:
         return Response(f"Success: LoRA adapter {name!r} added successfully.")
 
     async def _unload_adapter(self, request: Request) -> Response:
-        name = field(parse_body(await request.body()), "lora_name", str)
+        name = field(await _read_body(request), "lora_name", str)
         if not name:
             raise _invalid("'lora_name' needs to be provided to unload a LoRA adapter.")
         async with self._adapters_lock:
@@ -145,7 +146,7 @@ class Api:
         return _json({"status": "paused"})
 
     async def _reload_weights(self, request: Request) -> Response:
-        body = parse_body(await request.body())
+        body = await _read_body(request)
         if field(body, "method", str) != "reload_weights":
             raise ApiError('`method` must be "reload_weights".', "method")
         path = field(field(body, "kwargs", dict) or {}, "weights_path", str)
@@ -158,7 +159,7 @@ class Api:
         return _json({"results": [None]})
 
     async def _update_weight_version(self, request: Request) -> Response:
-        version = field(parse_body(await request.body()), "new_version", str)
+        version = field(await _read_body(request), "new_version", str)
         if version is None:
             raise ApiError("`new_version` must be a string.", "new_version")
         await asyncio.wrap_future(self._worker.set_weight_version(version))
@@ -168,6 +169,15 @@ class Api:
         self._running.set()
         await asyncio.wrap_future(self._worker.set_paused(False))
         return _json({"status": "resumed"})
+
+
+async def _read_body(request: Request) -> Json:
+    data = bytearray()
+    async for chunk in request.stream():
+        data += chunk
+        if len(data) > MAX_JSON_BYTES:
+            raise ApiError(f"The request body exceeds {MAX_JSON_BYTES >> 20} MiB.", status=413)
+    return parse_body(bytes(data))
 
 
 def _invalid(message: str) -> ApiError:

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import Any, TypeVar
 
 from warpsmith_engine.errors import InputError
+from warpsmith_engine.json_limits import parse_json
 from warpsmith_engine.messages import template_message
 
 Json = dict[str, Any]
@@ -107,9 +108,9 @@ class ChatRequest:
 def parse_body(data: bytes) -> Json:
     """Returns the JSON object in `data`, or raises ApiError."""
     try:
-        body = json.loads(data)
-    except (ValueError, RecursionError) as error:
-        raise ApiError(f"The request body is not valid JSON: {error}") from error
+        body = parse_json(data, "The request body")
+    except InputError as error:
+        raise ApiError(f"{error}.") from error
     if not isinstance(body, dict):
         raise ApiError("The request body must be a JSON object.")
     return body

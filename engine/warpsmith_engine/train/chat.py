@@ -7,6 +7,9 @@ from warpsmith_engine.chat_format import ChatFormat, Conversation
 from warpsmith_engine.errors import InputError
 from warpsmith_engine.models import load_tokenizer
 
+_CUT_MARGIN_TOKENS = 256
+_MANY_CHARACTERS_PER_TOKEN = 16
+
 
 @dataclass
 class TrainedSequence:
@@ -71,15 +74,20 @@ class ChatEncoder:
             raise InputError("the conversation has no assistant message to train on")
         encoded = EncodedConversation()
         text = ""  # of the last sequence
+        first_that_may_fit = 0
         for index in trained:
+            if index < first_that_may_fit:
+                continue
             prompt_text = self._format.render(chat, index, generation_prompt=True)
-            reply = self._format.reply_ids(chat, index, prompt_text)
             last = encoded.sequences[-1] if encoded.sequences else TrainedSequence([], [])
-            prompt = self._encode_after(prompt_text, text, last.ids)
-            if not prompt:
-                raise InputError("the chat template produced an empty prompt")
+            prompt = self._prompt_within(prompt_text, context_tokens, text, last.ids)
+            if prompt is None:
+                first_that_may_fit = self._next_shorter_prompt(chat, index, context_tokens)
+                continue
+            if self._far_exceeds(chat.messages[index]["content"], context_tokens):
+                continue
+            reply = self._format.reply_ids(chat, index, prompt_text)
             if len(prompt) + len(reply) > context_tokens:
-                encoded.replies_too_long += 1
                 continue
             if not last.ids or prompt[: len(last.ids)] != last.ids:
                 last = TrainedSequence([], [])
@@ -87,7 +95,47 @@ class ChatEncoder:
             last.ids = prompt + reply
             last.replies.append((len(prompt), len(reply)))
             text = prompt_text + self._format.decode(reply)
+        encoded.replies_too_long = len(trained) - sum(len(one.replies) for one in encoded.sequences)
         return encoded
+
+    def _next_shorter_prompt(self, chat: Conversation, index: int, context_tokens: int) -> int:
+        """Returns the index of the next message whose prompt may fit, if that of `index` does not.
+
+        A prompt shrinks only when a user's message makes the template remove earlier reasoning. If
+        it is too long even then, all later ones are, and the rest of the conversation is not read.
+        """
+        for count in range(index + 1, len(chat.messages)):
+            message = chat.messages[count - 1]
+            # Qwen's templates take a user's message in these tags for a tool's result.
+            if message["role"] == "user" and not message["content"].startswith("<tool_response>"):
+                text = self._format.render(chat, count, generation_prompt=True)
+                if self._prompt_within(text, context_tokens, "", []) is None:
+                    break
+                return count
+        return len(chat.messages)
+
+    def _prompt_within(
+        self, text: str, context_tokens: int, known_text: str, known_ids: list[int]
+    ) -> list[int] | None:
+        """Returns the prompt's ids, or None if they leave no room for a reply."""
+        if self._far_exceeds(text, context_tokens):
+            return None
+        ids = self._encode_after(text, known_text, known_ids)
+        if not ids:
+            raise InputError("the chat template produced an empty prompt")
+        return ids if len(ids) < context_tokens else None
+
+    def _far_exceeds(self, text: str, tokens: int) -> bool:
+        """Returns whether a prefix shows that the text has more tokens, which spares encoding it.
+
+        The margin covers the tokens that cutting the text changes.
+        """
+        enough = tokens + _CUT_MARGIN_TOKENS
+        length = enough * _MANY_CHARACTERS_PER_TOKEN
+        if len(text) <= length:
+            return False
+        prefix = text[:length].encode(errors="replace").decode()  # It may have lone surrogates.
+        return len(self._format.encode(prefix)) > enough
 
     def _encode_after(self, text: str, known_text: str, known_ids: list[int]) -> list[int]:
         """Encodes `text`, but not again a prefix whose ids are known and end in a control token.

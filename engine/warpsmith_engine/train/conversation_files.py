@@ -6,7 +6,6 @@ few bytes per block. The row at a position depends only on the files and the see
 resume from any step.
 """
 
-import json
 from array import array
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -17,12 +16,12 @@ from typing import Any
 import numpy as np
 
 from warpsmith_engine.errors import InputError
+from warpsmith_engine.json_limits import MAX_JSON_BYTES, parse_json
 from warpsmith_engine.train.conversation_formats import OTHER_FORMATS, used_columns
 from warpsmith_engine.train.data_splits import training_files, validation_files
 
 WINDOW_ROWS = 1024
 _BLOCK_LINES = 8
-_MAX_LINE_BYTES = 64 << 20
 _PARQUET_BATCH_ROWS = 32
 
 
@@ -31,16 +30,16 @@ class Row:
     place: str  # the file and the number of the line or row, for messages
     data: bytes | dict[str, Any]
     arrow_type: Any = None  # It describes the data of a Parquet row.
+    problem: str = ""  # If it is set, the row could not be read and has no data.
 
     def parse(self) -> dict[str, Any]:
         """Returns the row's columns. Raises InputError unless it is an object."""
-        try:
-            if isinstance(self.data, bytes):
-                row = json.loads(self.data)
-            else:
-                row = _from_arrow(self.data, self.arrow_type)
-        except (ValueError, RecursionError) as error:
-            raise InputError(f"the line is not valid JSON ({error})") from error
+        if self.problem:
+            raise InputError(self.problem)
+        if isinstance(self.data, bytes):
+            row = parse_json(self.data, "the line")
+        else:
+            row = _from_arrow(self.data, self.arrow_type)
         if not isinstance(row, dict):
             raise InputError("the line is not a JSON object")
         return row
@@ -60,21 +59,28 @@ class _LinesFile:
     def read(self, block: int) -> Iterator[Row]:
         lines = self._lines(self._offsets[block], self._first_lines[block])
         for _, number, line in islice(lines, self.block_rows[block]):
-            yield Row(f"{self._path}:{number}", line)
+            if len(line) <= MAX_JSON_BYTES:
+                yield Row(f"{self._path}:{number}", line)
+            else:
+                problem = f"the line exceeds {MAX_JSON_BYTES >> 20} MiB"
+                advice = "write one conversation per line"
+                yield Row(f"{self._path}:{number}", b"", problem=f"{problem}; {advice}")
 
     def _lines(self, offset: int, number: int) -> Iterator[tuple[int, int, bytes]]:
-        """Yields the offset, the number and the text of each line that is not blank."""
+        """Yields the offset, the number and the text of each line that is not blank.
+
+        The text of an oversized line is cut off one byte after the limit.
+        """
         with self._path.open("rb") as file:
             file.seek(offset)
-            while line := file.readline(_MAX_LINE_BYTES + 1):
-                if len(line) > _MAX_LINE_BYTES:
-                    raise InputError(
-                        f"{self._path}:{number}: the line exceeds {_MAX_LINE_BYTES >> 20} MiB; "
-                        "write one conversation per line"
-                    )
+            while line := file.readline(MAX_JSON_BYTES + 1):
+                end, size = line, len(line)
+                while end and not end.endswith(b"\n"):
+                    end = file.readline(MAX_JSON_BYTES)
+                    size += len(end)
                 if line.decode("utf-8-sig", "replace").strip():
                     yield offset, number, line
-                offset, number = offset + len(line), number + 1
+                offset, number = offset + size, number + 1
 
 
 class _ParquetFile:
@@ -94,9 +100,13 @@ class _ParquetFile:
                 _PARQUET_BATCH_ROWS, [block], self._columns, use_threads=False
             ):
                 rows = batch.to_struct_array()
-                for row in rows.to_pylist():
+                for row in rows:
                     number += 1
-                    yield Row(f"{self._path}: row {number}", row, rows.type)
+                    place = f"{self._path}: row {number}"
+                    try:
+                        yield Row(place, row.as_py(), rows.type)
+                    except (ValueError, OverflowError) as error:
+                        yield Row(place, b"", problem=f"the row cannot be decoded ({error})")
 
     def _open(self) -> Any:
         try:
@@ -123,7 +133,7 @@ def _from_arrow(value: Any, kind: Any) -> Any:
     if isinstance(value, list) and hasattr(kind, "value_type"):
         return [_from_arrow(each, kind.value_type) for each in value]
     is_json = getattr(kind, "extension_name", "") == "arrow.json"
-    return json.loads(value) if is_json and value is not None else value
+    return parse_json(value.encode(), "a value") if is_json and value is not None else value
 
 
 def _open_file(path: Path) -> _LinesFile | _ParquetFile:

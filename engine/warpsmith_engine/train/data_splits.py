@@ -11,7 +11,7 @@ from warpsmith_engine.errors import InputError
 
 _SUFFIXES = (".jsonl", ".parquet")
 _SHARD = re.compile(r"data/([^/]+)-\d{5}-of-\d{5}[^/]*")
-_FRONT_MATTER = re.compile(r"\s*---\s*\n(.*?)\n---\s*(?:\n|$)", re.DOTALL)
+_FRONT_MATTER = re.compile(r"\s*---[^\S\n]*\n(.*?)\n---\s*(?:\n|$)", re.DOTALL)
 _KEYWORDS = {
     "train": "train|training",
     "validation": "validation|valid|dev|val",
