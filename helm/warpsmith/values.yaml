@@ -33,6 +33,8 @@ objectStore:
   # The server's URL. Empty means Amazon S3.
   endpoint: ""
   region: ""
+  # `virtual` names the bucket in the host, as CoreWeave and Alibaba Cloud require. Empty means `path` with an endpoint.
+  addressingStyle: ""
   # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Empty means the pod's own identity,
   # for which the network policies open the ports 80 and 443.
   credentialsSecret: ""
@@ -249,9 +251,12 @@ training:
   # A model on the Hugging Face hub, or the absolute path of a folder, such as /cache/my-model.
   # Pods with separate caches may download different revisions of a hub model.
   base: ""
-  # Further settings of the model list, such as {micro_batch_tokens: 16384}. If `prompts` lies in the shared cache, workers
-  # mount it read-only. A change restarts the learner and the workers, and the runs continue.
+  # Any further keys of the model list, such as {micro_batch_tokens: 16384}. The chart itself sets the addresses, the API
+  # keys, the ranks and the devices, and gives the servers their `chat_template`. Workers mount the shared cache read-only if
+  # a setting names a path in it. A change restarts the learner and the workers, and the runs continue.
   settings: {}
+  # Chat templates by file name, as with --set-file 'training.files.chat\.jinja=PATH'. `settings.chat_template` names one.
+  files: {}
   # Entries of Python reward functions (docs/rewards.md), such as {short: {function: "mine.py:short"}}. A change restarts
   # the learner and the workers.
   rewardFunctions: {}

@@ -10,6 +10,16 @@
 # - A model `agent` whose server parses tool calls. The paper's, Seed 1.6, has no public weights.
 # - An entry `mini-swe-agent` (docs/agents.md). Any other agent with the api `chat` works too.
 #
+# Either command deploys it on 32 GPUs (docs/deploy.md). For Slurm, WARPSMITH_MODELS names a list
+# with the agent's entry.
+#     helm install warpsmith helm/warpsmith -f helm/warpsmith/examples/32_gpus.yaml \
+#       -f helm/warpsmith/examples/cuda_agent.yaml
+#     sbatch --nodes 4 --gpus-per-node 8 --exclusive --mem 0 "$(command -v warpsmith-slurm)" \
+#       --server vllm --server-venv vllm --ranks 8 --servers 16 \
+#       --model agent --base Qwen/Qwen3-4B-Instruct-2507 --full-weights \
+#       --setting context_parallel=4 --server-arg --enable-auto-tool-choice \
+#       --server-arg --tool-call-parser=hermes --server-arg --max-model-len=131072 cuda_agent
+#
 # Not published: the training code, and every value below that is marked "ours".
 # Not checked: the paper's text. The repository has the environment but no training settings, so the
 # other values come from a third party's summary of the paper.

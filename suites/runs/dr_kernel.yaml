@@ -12,6 +12,14 @@
 #       --out drkernel_validation.yaml
 # - A model `qwen3-14b-base`. Its `chat_template` names the authors' own, from kernel/constant.py.
 #
+# With that template in chat.jinja, either command deploys it on 32 GPUs (docs/deploy.md):
+#     helm install warpsmith helm/warpsmith -f helm/warpsmith/examples/32_gpus.yaml \
+#       -f helm/warpsmith/examples/dr_kernel.yaml --set-file 'training.files.chat\.jinja=chat.jinja'
+#     sbatch --nodes 4 --gpus-per-node 8 --exclusive --mem 0 "$(command -v warpsmith-slurm)" \
+#       --server vllm --server-venv vllm --ranks 8 --servers 16 \
+#       --model qwen3-14b-base --base Qwen/Qwen3-14B-Base --full-weights \
+#       --setting chat_template=chat.jinja dr_kernel
+#
 # Not in the scripts: the length of RL, which they leave open.
 # Not checked: the paper's text and the data sets. The 300 RL steps and the cold start's 8,920 rows
 # are recalled from them, and the cold start's budget and schedule follow from that count.

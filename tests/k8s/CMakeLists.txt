@@ -10,7 +10,7 @@ add_test(NAME Chart.ValuesAreChecked COMMAND ${chart_test} values)
 add_test(NAME Chart.RendersEveryKindOfValues COMMAND ${chart_test} render)
 add_test(NAME Chart.PlainManifestsAreFresh COMMAND ${chart_test} manifests)
 add_test(NAME Chart.RendersPodSettings COMMAND ${chart_pytest} ${tests}/k8s/test_pods.py ${tests}/k8s/test_open_pods.py
-  ${tests}/k8s/test_training.py ${tests}/k8s/test_operations.py)
+  ${tests}/k8s/test_training.py ${tests}/k8s/test_operations.py ${tests}/k8s/test_model_list.py)
 add_test(NAME Chart.TrainsAsLocalProcesses COMMAND ${chart_pytest} ${tests}/k8s/test_training_pods.py)
 add_test(NAME Chart.TrainsOnACluster COMMAND ${chart_pytest} -rs ${tests}/k8s/test_training_cluster.py)
 add_test(NAME Chart.WorksOnAControlPlane COMMAND ${chart_pytest} ${tests}/k8s/test_control_plane.py)

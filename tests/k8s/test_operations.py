@@ -164,3 +164,10 @@ def test_a_pod_that_knows_its_key_and_server_does_not_wait_for_instance_metadata
     found = pods(render({"objectStore": storage}))
     for name in ("coordinator", "learner"):
         assert ("AWS_EC2_METADATA_DISABLED" in scalars(found[name])) == disabled
+
+
+def test_the_addressing_style_reaches_the_object_stores_clients() -> None:
+    objects = render({"objectStore": {"url": "s3://a", "addressingStyle": "virtual"}})
+    for name in ("coordinator", "learner"):
+        variables = pods(objects)[name]["spec"]["containers"][0]["env"]
+        assert {"name": "AWS_S3_ADDRESSING_STYLE", "value": "virtual"} in variables

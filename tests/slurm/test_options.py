@@ -50,6 +50,7 @@ def call(arguments: str, folder: Path, script: Path = SCRIPT) -> subprocess.Comp
         (f"{MODEL} --server-gpus 2", "need --server vllm or sglang"),
         (f"{MODEL} --setting dtype", "--setting must be KEY=VALUE"),
         (f"{MODEL} --setting ranks=2", "--setting cannot set ranks"),
+        (f"{MODEL} --setting chat_template=absent", "chat_template: absent is not a file"),
         (f"{MODEL} --server-image s.sif", "--server-image needs --apptainer or --pyxis"),
         ("--apptainer a.sif --pyxis a.sqsh", "give only one --apptainer or --pyxis"),
         ("--plan 2x0", "the job has no GPUs; give sbatch --gpus-per-node, or use --device host"),

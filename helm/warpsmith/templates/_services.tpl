@@ -45,6 +45,9 @@
 {{- with .region }}
 - {name: AWS_DEFAULT_REGION, value: {{ quote . }}}
 {{- end }}
+{{- with .addressingStyle }}
+- {name: AWS_S3_ADDRESSING_STYLE, value: {{ quote . }}}
+{{- end }}
 {{- if and .credentialsSecret (or .endpoint .region) }}
 {{- /* Without a region, every transfer would first wait for the instance metadata service, which the policies block. */}}
 - {name: AWS_EC2_METADATA_DISABLED, value: "true"}

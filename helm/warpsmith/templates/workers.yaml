@@ -11,9 +11,9 @@
 {{- $settings := list $ }}
 {{- if $trains }}
 {{- $settings = append $settings (include "warpsmith.withModels" (list $ (or $worker.modelsSecret $worker.agents | empty | ternary "/training/models.toml" "/tmp/models.toml")) | fromJson) }}
-{{- /* Custom prompts may lie beside the model in a shared cache. */}}
+{{- /* Custom prompts and a chat template may lie beside the model in a shared cache. */}}
 {{- $claim := $.Values.training.cache.existingClaim }}
-{{- if and $claim (hasPrefix "/cache/" (($.Values.training.settings).prompts | default "")) }}
+{{- if and $claim (contains "\"/cache/" (toJson $.Values.training.settings)) }}
 {{- $volume := dict "name" "cache" "persistentVolumeClaim" (dict "claimName" $claim "readOnly" true) }}
 {{- $settings = append $settings (dict "volumes" (list $volume) "volumeMounts" (list (dict "name" "cache" "mountPath" "/cache" "readOnly" true))) }}
 {{- end }}

@@ -26,6 +26,19 @@ true
 {{- $chosen }}
 {{- end }}
 
+{{/* Returns `training.settings` as JSON, given $. Its chat template gets a path that is the same in every pod. */}}
+{{- define "warpsmith.modelSettings" -}}
+{{- $settings := .Values.training.settings | default dict | deepCopy }}
+{{- with $name := $settings.chat_template }}
+{{- if hasKey ($.Values.training.files | default dict) $name }}
+{{- $_ := set $settings "chat_template" (print "/training/" $name) }}
+{{- else if not (isAbs $name) }}
+{{- fail (printf "training.settings.chat_template is %s, which is neither in training.files nor an absolute path" $name) }}
+{{- end }}
+{{- end }}
+{{- toJson $settings }}
+{{- end }}
+
 {{/* Renders the model list of the learner and the workers, given $. */}}
 {{- define "warpsmith.models" -}}
 {{- $name := include "warpsmith.name" . }}
@@ -46,7 +59,7 @@ true
 {{- $_ := set $entry "train_address" (printf "%s-rendezvous" $name) }}
 {{- $_ := set $entry "remote_shell" "python3 -m warpsmith_engine.train.agent --token-file /keys/trainer-token connect" }}
 {{- end }}
-{{- dict $training.model (merge $entry (include "warpsmith.modelEntry" . | fromJson) ($training.settings | default dict)) | merge (deepCopy ($training.rewardFunctions | default dict)) | toToml }}
+{{- dict $training.model (merge $entry (include "warpsmith.modelEntry" . | fromJson) (include "warpsmith.modelSettings" . | fromJson)) | merge (deepCopy ($training.rewardFunctions | default dict)) | toToml }}
 {{- end }}
 
 {{/* Renders a puller's model list, given $. It names no other pod, so scaling does not restart the servers. */}}
@@ -56,6 +69,11 @@ true
 {{- $_ := set $entry "admin_key_file" "/keys/model-admin-key" }}
 {{- end }}
 {{- dict .Values.training.model (merge $entry (include "warpsmith.modelEntry" . | fromJson)) | toToml }}
+{{- end }}
+
+{{/* Renders `training.files` for a checksum, given $. Programs read them only when they start. */}}
+{{- define "warpsmith.filesText" -}}
+{{- with .Values.training.files }}{{ toJson . }}{{ end }}
 {{- end }}
 
 {{/* Returns the settings that both model lists share as JSON, given $. */}}
@@ -87,7 +105,7 @@ cache, given (list $ claim). An empty claim means that a StatefulSet's claim tem
 {{- $root := first . }}
 {{- $volume := dict "name" "training" "configMap" (dict "name" (printf "%s-models" (include "warpsmith.name" $root))) }}
 {{- dict
-  "annotations" (dict "checksum/models" (include "warpsmith.models" $root | sha256sum))
+  "annotations" (dict "checksum/models" (print (include "warpsmith.models" $root) (include "warpsmith.filesText" $root) | sha256sum))
   "env" (list (dict "name" "WARPSMITH_MODELS" "value" (last .)))
   "volumes" (list $volume)
   "volumeMounts" (list (dict "name" "training" "mountPath" "/training" "readOnly" true)) | toJson }}

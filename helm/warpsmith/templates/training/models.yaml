@@ -8,7 +8,7 @@ metadata:
 data:
   models.toml: | {{- include "warpsmith.models" . | trim | nindent 4 }}
   puller.toml: | {{- include "warpsmith.pullerModels" . | trim | nindent 4 }}
-  {{- range $file, $source := .Values.training.rewardFiles }}
+  {{- range $file, $source := merge dict (.Values.training.files | default dict) (.Values.training.rewardFiles | default dict) }}
   {{ $file }}: {{ toJson $source }}
   {{- end }}
 {{- if not .Values.training.cache.existingClaim }}

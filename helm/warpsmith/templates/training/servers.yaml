@@ -3,7 +3,7 @@
 {{- $who := list . "server" }}
 {{- $training := .Values.training }}
 {{- $servers := $training.servers }}
-{{- $checksum := dict "annotations" (dict "checksum/models" (include "warpsmith.pullerModels" . | sha256sum)) }}
+{{- $checksum := dict "annotations" (dict "checksum/models" (print (include "warpsmith.pullerModels" .) (include "warpsmith.filesText" .) | sha256sum)) }}
 {{- $pod := include "warpsmith.podSettings" (list . (include "warpsmith.withCache" (list . "") | fromJson) $checksum $servers.pod) | fromJson }}
 # Workers choose a replica themselves, so each pod has its own name.
 apiVersion: v1
@@ -41,6 +41,7 @@ spec:
 {{- $name := include "warpsmith.name" . }}
 {{- $training := .Values.training }}
 {{- $servers := $training.servers }}
+{{- $settings := include "warpsmith.modelSettings" . | fromJson }}
 {{- $puller := include "warpsmith.podSettings" (list . $servers.pod) | fromJson }}
 {{- include "warpsmith.chown" (list . "puller" $servers.resources "cache") }}
 containers:
@@ -60,7 +61,10 @@ containers:
       - --model={{ $training.base }}
       - --name={{ $training.model }}
       - --listen={{ include "warpsmith.anyAddress" $ }}:8000
-      - --dtype={{ ($training.settings).dtype | default "auto" }}
+      - --dtype={{ $settings.dtype | default "auto" }}
+      {{- with $settings.server_threads }}
+      - --threads={{ int . }}
+      {{- end }}
       - --device={{ include "warpsmith.device" (list "auto" $servers.resources) }}
     {{- else if eq $servers.kind "vllm" }}
     command: [vllm, serve]
@@ -91,6 +95,9 @@ containers:
       - --disable-shared-experts-fusion  # A fused shared expert takes no adapter.
       {{- end }}
     {{- end }}
+      {{- if and $settings.chat_template (ne $servers.kind "embedded") }}
+      - {{ print "--chat-template=" $settings.chat_template | quote }}
+      {{- end }}
       {{- include "warpsmith.append" (list $servers.args 6) }}
     env:
       # Another project's image has no account for this user, and its root is read-only.
@@ -102,6 +109,7 @@ containers:
         valueFrom: {secretKeyRef: {name: {{ include "warpsmith.secret" $ | quote }}, key: {{ $key }}}}
       {{- end }}
       {{- if eq $servers.kind "vllm" }}
+      - {name: VLLM_ENFORCE_STRICT_TOOL_CALLING, value: "0"}  # Training needs free sampling.
       - {name: {{ $servers.fullWeights | default false | ternary "VLLM_SERVER_DEV_MODE" "VLLM_ALLOW_RUNTIME_LORA_UPDATING" }}, value: "1"}
       {{- if not $servers.fullWeights }}
       - {name: VLLM_RUNTIME_LORA_ALLOWED_PATH_PREFIXES, value: /weights}  # Only the Rust front end reads it.
@@ -123,6 +131,9 @@ containers:
     volumeMounts:
       - {name: tmp, mountPath: /tmp}
       - {name: weights, mountPath: /weights, readOnly: true}
+      {{- if $training.files }}
+      - {name: training, mountPath: /training, readOnly: true}
+      {{- end }}
   - name: puller
     {{- include "warpsmith.container" (list . "puller") | nindent 4 }}
     args:
