@@ -101,7 +101,7 @@ coordinator:
   # `objectStore`, and otherwise 0.
   keepStorePercent: auto
   storage:
-    # The size of the volume, which bounds the history of steps. docs/performance.md gives the bytes per evaluation, and
+    # The size of the volume, which bounds the history of steps. docs/operations.md gives the bytes per model call, and
     # docs/deploy.md describes how to grow the volume. Empty means the installed StatefulSet's size, or else 20Gi, and 1Gi with
     # `database`. `helm template` cannot read the installed size, so set it here before you change `database`.
     size: ""

@@ -4,7 +4,9 @@
     write_directory.py WARPSMITH FOLDER
 
 The script fills a local cluster with every kind of durable state and kills all of its processes
-in the middle of a training run. README.md lists the resulting state.
+in the middle of a training run. The directory then holds finished, cancelled, paused and validated
+runs, tenants' work, quotas and a cordon. Its interrupted run has leased jobs and an unacknowledged
+checkpoint report. Redis keeps nothing, because the coordinator republishes trajectories.
 """
 
 import contextlib

@@ -2,6 +2,19 @@
 
 To add a phase, add a function to `PHASES`. The limits add up to more than nine minutes, so the last
 phases run only in the time that the first ones leave.
+
+Each phase has a deadline, and a failed phase does not stop the next. `tools/bundle --headline`
+builds only the programs that they need. The phases measure:
+
+- `generated`: the generator's default kernels, against eager PyTorch and `torch.compile`.
+- `kernelbench`: the device slot's time for first, repeated and wrong answers at their own sizes.
+- `speedups`: the speed-ups of techniques/ here and by KernelBench's evaluator.
+- `stream`: evaluations per second of the small and starter suites.
+- `their_evaluator`: KernelBench's evaluator on the same answers, without its imports and builds,
+  and with inputs drawn on the GPU.
+- `planted`: how often 20 comparisons find a difference of 3 %.
+- `tma`, `direct`: whether a TMA kernel and direct execution work.
+- `plain_python`: four generated kernels as PyTorch calls them.
 """
 
 import contextlib

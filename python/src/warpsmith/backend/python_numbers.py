@@ -1,6 +1,11 @@
 """Keeps compiled code correct when the Python numbers that a graph reads change between calls.
 
 Like `internals`, this module uses private interfaces of PyTorch's compiler.
+
+A changing float costs a compilation per value, unless it is only a factor, a summand or a bound in
+a comparison. PyTorch's compiler raises an error if such a float is negative and the base of `**`. A
+changing integer costs a compilation per value if it is an exponent under autograd, or an operand of
+`%` with a float.
 """
 
 from __future__ import annotations

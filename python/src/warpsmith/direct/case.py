@@ -1,4 +1,13 @@
-"""One case of a program: its sets of buffers, its warm-up and its results."""
+"""One case of a program: its sets of buffers, its warm-up and its results.
+
+The warm-up builds the module and calls it three times, on data that no judged call gets. It may
+take ten minutes, for compilation and autotuning. Only these calls are checked for a fallback to
+PyTorch, and only at train and holdout cases. On the host device, a solution that leaves the smaller
+sizes to PyTorch therefore needs --exact-sizes.
+
+On a GPU, a module's results are copied to the oracle's buffers within its time, and the baselines
+are charged the same copy. A solution that overwrites an argument gets a copy of it within its time.
+"""
 
 from __future__ import annotations
 
