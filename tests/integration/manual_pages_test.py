@@ -11,13 +11,28 @@ import manual
 
 MAX_WORDS = 2800
 MAX_MANUAL_WORDS = 40000
+MAX_OTHER_WORDS = 22000
 GENERATED = "docs/reference/"
+# Models get this page as a prompt. docs/kernels.md is one too, but it counts as the manual's.
+PROMPTS = {"devices/device/prelude.md"}
 # C++ tests compile the examples of these pages.
 PRELUDE_PAGES = {"docs/reference/prelude.md", "devices/device/prelude.md"}
 
 
 def written_pages() -> list[str]:
     return [page for page in manual.pages() if not page.startswith(GENERATED)]
+
+
+def is_manual(page: str) -> bool:
+    return page in ("README.md", "CONTRIBUTING.md") or page.startswith("docs/")
+
+
+def is_changelog(page: str) -> bool:
+    return page in ("CHANGELOG.md", "CHANGELOG-0.4.md")
+
+
+def words(page: str) -> int:
+    return len(manual.read(page).split())
 
 
 def broken_links(page: str, text: str) -> list[str]:
@@ -46,17 +61,19 @@ class Pages(unittest.TestCase):
     def test_pages_are_within_the_word_limit(self):
         for page in set(written_pages()) - {"CHANGELOG.md"}:
             with self.subTest(page):
-                self.assertLessEqual(len(manual.read(page).split()), MAX_WORDS)
+                self.assertLessEqual(words(page), MAX_WORDS)
 
     def test_the_manual_is_within_its_word_limit(self):
+        pages = filter(is_manual, written_pages())
+        self.assertLessEqual(sum(map(words, pages)), MAX_MANUAL_WORDS)
+
+    def test_all_other_markdown_is_within_its_word_limit(self):
+        """manual.pages() leaves out golden files, and symbolic links, whose targets count once."""
         pages = [
-            "README.md",
-            "CONTRIBUTING.md",
-            *(p for p in written_pages() if p.startswith("docs/")),
+            p for p in written_pages() if not (is_manual(p) or is_changelog(p) or p in PROMPTS)
         ]
-        self.assertLessEqual(
-            sum(len(manual.read(page).split()) for page in pages), MAX_MANUAL_WORDS
-        )
+        self.assertIn("coordinator/README.md", pages)
+        self.assertLessEqual(sum(map(words, pages)), MAX_OTHER_WORDS)
 
     def test_every_screenshot_is_on_a_page(self):
         text = "".join(map(manual.read, manual.pages()))
