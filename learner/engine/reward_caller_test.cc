@@ -183,6 +183,49 @@ TEST_F(RewardCallerTest, ShortCheatStaysBelowALongHonestFailure) {
               ElementsAre(Optional(DoubleNear(-1.5, 1e-9)), Optional(DoubleNear(-1.4, 1e-9))));
 }
 
+TEST_F(RewardCallerTest, AcceptsCoroutinesAndProcessPools) {
+  batch = {ScriptedEpisode(1, 0, {{}}), ScriptedEpisode(2, 0, {{}})};
+  const std::string preamble = R"(
+import asyncio, multiprocessing
+from concurrent.futures import ProcessPoolExecutor
+
+def twice(number):
+    return 2 * number
+
+async def later(number):
+    return [twice(number)]
+
+def in_pool(method, group):
+    with ProcessPoolExecutor(1, multiprocessing.get_context(method)) as pool:
+        return pool.map(twice, [group.number])
+)";
+  // The first group waits for the second, so both must run at once on the same event loop.
+  const std::string concurrent = R"(
+second = asyncio.Event()
+async def f(group):
+    await second.wait() if group.number == 1 else second.set()
+    return await later(group.number)
+)";
+  for (const auto& [file, function] : std::vector<std::pair<std::string, std::string>>{
+           {"mine.py", concurrent},
+           {"mine.py", "f = lambda group: asyncio.run(later(group.number))"},
+           {"my-reward.py", "f = lambda group: in_pool('spawn', group)"},
+           {"json.py", "f = lambda group: in_pool('fork', group)"}}) {
+    ASSERT_TRUE(WriteFileAtomically(folder.path() / file, preamble + function));
+    List(file + ":f");
+    const auto scores = Score();
+    ASSERT_TRUE(scores) << function << scores.error().message;
+    EXPECT_THAT(scores->at(0).rewards, ElementsAre(Optional(2.0))) << function;
+    EXPECT_THAT(scores->at(1).rewards, ElementsAre(Optional(4.0))) << function;
+  }
+}
+
+TEST_F(RewardCallerTest, FailedCoroutineNamesItsOwnGroup) {
+  batch = {ScriptedEpisode(1, 0, {{}}), ScriptedEpisode(2, 0, {{}})};
+  Define("return g(group)\nasync def g(group):\n    return [1 / (group.number - 1)]");
+  EXPECT_THAT(Failure(), HasSubstr("on group 1 of task s/relu: ZeroDivisionError"));
+}
+
 TEST_F(RewardCallerTest, FailuresHaveASummaryLineAndTheTraceback) {
   Define("return 1 / 0");
   EXPECT_THAT(Failure(), AllOf(StartsWith("the reward function `mine` failed on group 3 of task "

@@ -9,32 +9,17 @@ timeout or a crash, it has only what `faulthandler` writes.
 """
 
 import faulthandler
-import importlib
 import json
 import os
-import runpy
 import sys
 import traceback
-from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import Any, TextIO
 
 from warpsmith_engine.rewards import Episode, Group, Kernel, Reply, Task, Turn
+from warpsmith_engine.rewards.calls import Calls, load_function
 from warpsmith_engine.rewards.results import BadResultError, checked_result
-
-
-def _load(name: str) -> Callable[..., object]:
-    """Returns the function FILE.py:NAME or MODULE:NAME."""
-    place, _, attribute = name.rpartition(":")
-    if place.endswith(".py"):
-        sys.path.insert(0, str(Path(place).parent))  # The file may import its neighbours.
-        members = runpy.run_path(place)
-    else:
-        members = vars(importlib.import_module(place))
-    function: Callable[..., object] | None = members.get(attribute)
-    if function is None:
-        raise ImportError(f"{place} has no function {attribute}")
-    return function
 
 
 def _turn(fields: dict[str, Any]) -> Turn:
@@ -53,21 +38,31 @@ def _group(fields: dict[str, Any]) -> Group:
 
 def _answer(request: TextIO, reply: TextIO, failure: TextIO) -> bool:
     settings = json.loads(request.readline())
-    where = "while it was loaded"
-    # The watchdog is a C thread, so it also ends a function that holds the interpreter's lock.
+
+    def restart_watchdog() -> None:
+        # The watchdog is a C thread, so it also ends a function that holds the interpreter's lock.
+        faulthandler.dump_traceback_later(settings["timeout_s"], exit=True, file=failure)
+
+    def finish(result: object, group: Group) -> str:
+        restart_watchdog()
+        checked = checked_result(result, group)
+        if "advantages" in checked and not settings["may_set_advantages"]:
+            raise BadResultError("only the objective rl takes advantages; return rewards")
+        return json.dumps(checked) + "\n"
+
     faulthandler.enable(failure)
-    faulthandler.dump_traceback_later(settings["timeout_s"], exit=True, file=failure)
+    restart_watchdog()
+    calls = Calls()
     try:
-        function = _load(settings["function"])
-        for line in request:
-            faulthandler.dump_traceback_later(settings["timeout_s"], exit=True, file=failure)
-            group = _group(json.loads(line))
-            where = f"on group {group.number} of task {group.task.id}"
-            result = checked_result(function(group, **settings["options"]), group)
-            if "advantages" in result and not settings["may_set_advantages"]:
-                raise BadResultError("only the objective rl takes advantages; return rewards")
-            reply.write(json.dumps(result) + "\n")
-    except (Exception, SystemExit) as error:
+        function = partial(load_function(settings["function"]), **settings["options"])
+        restart_watchdog()
+        groups = (_group(json.loads(line)) for line in request)
+        reply.writelines(calls.map(function, groups, finish))
+    except BaseException as error:
+        group = calls.current
+        where = (
+            f"on group {group.number} of task {group.task.id}" if group else "while it was loaded"
+        )
         summary = f"{type(error).__name__}: {error}".splitlines()[0]
         failure.write(f"failed {where}: {summary:.300}\n{traceback.format_exc()}")
         return False

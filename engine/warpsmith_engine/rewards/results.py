@@ -1,6 +1,6 @@
 """Checks what a reward function returned, and gives it one number for each turn."""
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from warpsmith_engine.rewards import Episode, Group
@@ -81,7 +81,7 @@ def _number(where: str, value: object) -> float:
 
 
 def _plain(value: Any) -> object:
-    """Turns tuples, and the arrays and scalars of NumPy and PyTorch, into lists and numbers."""
+    """Turns tuples, iterators, and NumPy's and PyTorch's arrays into lists and numbers."""
     if hasattr(value, "tolist"):
         return value.tolist()
-    return list(value) if isinstance(value, tuple) else value
+    return list(value) if isinstance(value, tuple | Iterator) else value
