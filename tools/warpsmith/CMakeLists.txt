@@ -3,7 +3,7 @@ set(WARPSMITH_UNOPTIMIZED ON)
 # What can be tested without a terminal, and without what judges candidates.
 warpsmith_library(cli
   SRCS help.cc
-       cluster/kept.cc
+       cluster/kept.cc cluster/socket_folder.cc
        evaluation/answer_names.cc evaluation/bulk.cc evaluation/bulk_input.cc evaluation/explain.cc evaluation/kernels.cc evaluation/one_case.cc
        evaluation/record.cc evaluation/replay.cc evaluation/versus.cc evaluation/watched_file.cc
        process/html_page.cc process/programs.cc process/waiting.cc
@@ -14,7 +14,7 @@ warpsmith_library(cli
   DEPS client judgement lint_support lowering model net packs serving_core suite wire runtime warpsmith::cuda_headers nlohmann_json::nlohmann_json fmt::fmt)
 warpsmith_test(cli_test THREADED
   SRCS help_test.cc
-       cluster/kept_test.cc
+       cluster/kept_test.cc cluster/socket_folder_test.cc
        evaluation/bulk_input_test.cc evaluation/bulk_test.cc evaluation/explain_test.cc evaluation/kernels_test.cc
        evaluation/one_case_test.cc evaluation/versus_test.cc evaluation/watched_file_test.cc
        terminal/headline_test.cc terminal/sample_text_test.cc terminal/sharing_test.cc terminal/show_test.cc terminal/throughput_text_test.cc

@@ -1,10 +1,13 @@
 """Weights reach replicas and SGLang through their pullers, and a failed update holds the run."""
 
 import re
+import shutil
 import subprocess
+from pathlib import Path
 
+import psutil
 import yaml
-from conftest import PROGRAM
+from conftest import PROGRAM, TINY, local_cluster
 from fake_sglang import ADMIN_KEY, NO_ADMIN_KEY
 from transformers import AutoTokenizer
 
@@ -31,6 +34,20 @@ def test_a_refused_adapter_holds_the_run_until_sglang_takes_it(cluster, sglang):
     tokenizer = AutoTokenizer.from_pretrained(cluster.folder / "tiny")
     assert tokenizer.convert_ids_to_tokens(sglang.stop_ids) == ["<|user|>"]
     await_("older adapters to be unloaded", lambda: len(sglang.adapters) == 1)
+
+
+def test_a_run_completes_after_the_socket_folder_was_cleaned_out(tmp_path, cluster):
+    models = {"tiny": TINY | {"base": str(cluster.folder / "tiny")}}
+    models["tiny"]["prompts"] = str(cluster.folder / "tiny/prompts")
+    with local_cluster(tmp_path, models) as own:
+        children = psutil.Process(own.pid).children()
+        learner = next(child for child in children if "learner" in child.name())
+        folder = Path(learner.environ()["WARPSMITH_MODEL_SOCKETS"])
+        run = own.submit(12, turns=1, staleness=0)
+        await_("an evaluation", lambda: own.client.run(run)["finished_evaluations"], 600)
+        shutil.rmtree(folder)
+        assert own.finish(run)["status"]["trajectories_consumed"] == 12
+        assert folder.stat().st_mode & 0o777 == 0o700
 
 
 def test_full_sglang_takes_full_weights_once_it_has_an_admin_key(cluster, sglang):

@@ -30,6 +30,26 @@ bool SaysHopeless(const ExitReport& exit) {
                               exit.status == ExitStatus(ErrorCode::kCorrupt));
 }
 
+// Detects that a socket which existed is gone. A server replaces a stale socket when it starts, so
+// the file must be missing twice in a row.
+class SocketWatch {
+ public:
+  explicit SocketWatch(const std::filesystem::path& socket) : socket_(socket) {}
+
+  [[nodiscard]] bool Lost() {
+    std::error_code ignored;
+    if (std::filesystem::exists(socket_, ignored))
+      misses_ = 0;
+    else if (misses_)
+      ++*misses_;
+    return misses_ >= 2;
+  }
+
+ private:
+  const std::filesystem::path& socket_;
+  std::optional<int> misses_;
+};
+
 // The last line of a log, where it is no page long.
 std::string LastWords(const std::string& log) {
   constexpr size_t kMost = 1000;
@@ -80,10 +100,15 @@ void Kept::Run(std::stop_token stop) {
     bool cannot_work = false;
     if (child) {
       std::optional<ExitReport> exit;
-      while (!exit && !stop.stop_requested()) exit = child->Wait(kServerLook);
+      SocketWatch socket(options_.socket);
+      while (!exit && !stop.stop_requested() && !socket.Lost()) exit = child->Wait(kServerLook);
       if (!exit) {
         child->Stop(options_.grace);
-        return;
+        if (!stop.stop_requested())
+          options_.notice(fmt::format("{} lost its socket {}; it starts again", options_.name,
+                                      options_.socket.string()));
+        (void)Pause(stop, Backoff::kFirst);
+        continue;
       }
       ending = Ending(*exit);
       if (options_.may_leave && exit->signal == 0 && exit->status == 0)

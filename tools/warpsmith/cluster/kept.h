@@ -39,6 +39,8 @@ struct KeptOptions {
   std::function<void(int status, const std::string& why)> hopeless;
   // Status 0 says that somebody asked it to leave: it is not started again.
   bool may_leave = false;
+  // The child listens on this Unix socket. If the file disappears, the child is restarted.
+  std::filesystem::path socket = {};
 };
 
 // What the log of a child that was given up tells, for the end of a message.

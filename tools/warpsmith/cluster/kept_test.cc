@@ -64,7 +64,8 @@ class Keeping : public testing::Test {
               why_ = why;
               said_.notify_all();
             },
-        .may_leave = may_leave_});
+        .may_leave = may_leave_,
+        .socket = file() + ".sock"});
   }
 
   std::vector<int> Pids() const {
@@ -108,6 +109,15 @@ TEST_F(Keeping, AChildThatIsKilledIsStartedAgain) {
   EXPECT_NE(notices_[0].find("child was ended by signal 9"), std::string::npos) << notices_[0];
   kept->Stop();
   EXPECT_NE(::kill(Pids()[1], 0), 0);  // gone and reaped
+}
+
+TEST_F(Keeping, RestartsAChildWhoseSocketDisappears) {
+  const std::string socket = file() + ".sock";
+  const auto kept = Keep("touch '" + socket + "'; sleep 1; rm '" + socket + "'; exec sleep 60");
+  ASSERT_TRUE(AwaitPids(2));
+  kept->Stop();
+  EXPECT_EQ(notices_.at(0), "child lost its socket " + socket + "; it starts again");
+  EXPECT_NE(::kill(Pids()[0], 0), 0);
 }
 
 TEST_F(Keeping, AChildThatWasAskedToLeaveIsNotStartedAgain) {

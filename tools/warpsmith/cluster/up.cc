@@ -22,6 +22,7 @@
 #include "evaluator/shell/process_evaluator.h"
 #include "tools/warpsmith/cluster/embedded_server.h"
 #include "tools/warpsmith/cluster/kept.h"
+#include "tools/warpsmith/cluster/socket_folder.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/process/programs.h"
 #include "tools/warpsmith/process/waiting.h"
@@ -77,12 +78,14 @@ class House {
     (void)MarkUpRunning(directory_);  // The marker only improves other commands' messages.
     found_by_ = options_.no_link ? kFoundByAddress : PointCurrentHere();
 
-    redis_ = Keep("redis", [this] { return RedisOptions(); });
+    redis_ = KeepServer("redis", RedisOptions(), redis_socket_);
     coordinator_ = Keep("coordinator", [this] { return CoordinatorOptions(); });
     Status status = AwaitAddress();
     if (status) status = StartPeers();
-    while (status && !signals_.requested() && !hopeless_)
+    while (status && !signals_.requested() && !hopeless_) {
       WaitForStop(signals_, std::chrono::milliseconds(500));
+      status = socket_directory_.Restore().and_then([this] { return model_sockets_.Restore(); });
+    }
     if (signals_.requested())
       Notice(
           fmt::format("stopping; workers have {} s to finish their evaluations", kDrain.count()));
@@ -112,7 +115,7 @@ class House {
   Status PlaceRedisSocket() {
     redis_socket_ = directory_ / "redis.sock";
     if (redis_socket_.string().size() > kMaxSocketPath) {
-      ASSIGN_OR_RETURN(socket_directory_, TempDirectory::MakeForSockets("warpsmith-redis"));
+      ASSIGN_OR_RETURN(socket_directory_, SocketFolder::Make("warpsmith-redis"));
       redis_socket_ = socket_directory_.path() / "redis.sock";
     }
     return {};
@@ -143,7 +146,7 @@ class House {
   Status FindModels() {
     if (options_.models.empty()) return {};
     ASSIGN_OR_RETURN(puller_program_, OwnProgram("warpsmith-puller"));
-    ASSIGN_OR_RETURN(model_sockets_, TempDirectory::MakeForSockets("warpsmith-models"));
+    ASSIGN_OR_RETURN(model_sockets_, SocketFolder::Make("warpsmith-models"));
     const std::string list = OwnOrShippedFile(options_.models);
     ::setenv("WARPSMITH_MODELS", list.c_str(), 1);
     ::setenv(kModelSocketsVariable, model_sockets_.path().c_str(), 1);
@@ -168,7 +171,7 @@ class House {
     if (model.embedded) {
       SubprocessOptions options = EmbeddedServerCommand(model, replica);
       options.stdout_path = options.stderr_path = directory_ / "logs" / ("model-" + name + ".log");
-      model_servers_.push_back(Keep("model-" + name, [options] { return options; }));
+      model_servers_.push_back(KeepServer("model-" + name, options, replica.server.socket));
     }
     if (!StartsPuller(model, index)) return;
     name = "puller-" + name;
@@ -178,7 +181,7 @@ class House {
         WithLog(name, {puller_program_, "--model", model.name, "--replica", std::to_string(index),
                        "--listen", replica.puller.socket, "--directory", directory_ / name,
                        "--keys", KeyOf("worker"), "--relay", relay});
-    model_servers_.push_back(Keep(name, [options] { return options; }));
+    model_servers_.push_back(KeepServer(name, options, replica.puller.socket));
   }
 
   // `settings`: a process reads DIRECTORY/<settings>.toml where the user put one.
@@ -300,14 +303,22 @@ class House {
   }
 
   std::unique_ptr<Kept> Keep(const std::string& name, std::function<SubprocessOptions()> start,
-                             Duration grace = std::chrono::seconds(5), bool may_leave = false) {
+                             Duration grace = std::chrono::seconds(5), bool may_leave = false,
+                             const fs::path& socket = {}) {
     return std::make_unique<Kept>(KeptOptions{
         .name = name,
         .start = std::move(start),
         .grace = grace,
         .notice = [this](const std::string& line) { Notice(line); },
         .hopeless = [this, name](int status, const std::string& why) { GiveUp(name, status, why); },
-        .may_leave = may_leave});
+        .may_leave = may_leave,
+        .socket = socket});
+  }
+
+  std::unique_ptr<Kept> KeepServer(const std::string& name, const SubprocessOptions& options,
+                                   const fs::path& socket) {
+    return Keep(
+        name, [options] { return options; }, KeptOptions().grace, false, socket);
   }
 
   Status AwaitAddress() {
@@ -444,7 +455,7 @@ class House {
   std::string redis_program_, coordinator_program_, worker_program_, learner_program_;
   std::string gateway_program_, puller_program_;
   std::string found_by_;  // Describes how other commands find this cluster.
-  TempDirectory socket_directory_, model_sockets_;
+  SocketFolder socket_directory_, model_sockets_;
   ModelList models_;
   fs::path redis_socket_;
   mutable std::mutex mutex_;  // of address_, failure_ and notices
