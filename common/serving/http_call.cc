@@ -35,7 +35,10 @@ size_t ReadUpload(char* bytes, size_t size, size_t count, void* from) {
 
 // The transfer must write into `received`.
 Result<HttpResponse> Perform(const HttpTransfer& transfer, const std::string& path,
-                             std::string& received) {
+                             std::string& received, std::stop_token stop) {
+  curl_easy_setopt(transfer.easy(), CURLOPT_NOPROGRESS, 0L);
+  curl_easy_setopt(transfer.easy(), CURLOPT_XFERINFODATA, &stop);
+  curl_easy_setopt(transfer.easy(), CURLOPT_XFERINFOFUNCTION, StopRequested);
   if (const CURLcode code = curl_easy_perform(transfer.easy()); code != CURLE_OK)
     return Fail(ErrorCode::kUnavailable, path + ": " + curl_easy_strerror(code));
   long status = 0;
@@ -107,14 +110,11 @@ Result<HttpResponse> CallHttp(const HttpEndpoint& endpoint, const std::string& p
   std::string received;
   const HttpTransfer transfer(endpoint, UrlOfPath(endpoint, path), body, timeout,
                               AppendUpTo<kMostCallBytes>, &received);
-  curl_easy_setopt(transfer.easy(), CURLOPT_NOPROGRESS, 0L);
-  curl_easy_setopt(transfer.easy(), CURLOPT_XFERINFODATA, &stop);
-  curl_easy_setopt(transfer.easy(), CURLOPT_XFERINFOFUNCTION, StopRequested);
-  return Perform(transfer, path, received);
+  return Perform(transfer, path, received, std::move(stop));
 }
 
 Result<HttpResponse> UploadHttp(const HttpEndpoint& endpoint, const std::string& path,
-                                HttpUpload body, Duration timeout) {
+                                HttpUpload body, Duration timeout, std::stop_token stop) {
   std::string received;
   const HttpTransfer transfer(endpoint, UrlOfPath(endpoint, path), "", timeout,
                               AppendUpTo<kMostCallBytes>, &received, body.content_type);
@@ -123,7 +123,7 @@ Result<HttpResponse> UploadHttp(const HttpEndpoint& endpoint, const std::string&
                    static_cast<curl_off_t>(body.bytes));
   curl_easy_setopt(transfer.easy(), CURLOPT_READDATA, &body);
   curl_easy_setopt(transfer.easy(), CURLOPT_READFUNCTION, ReadUpload);
-  return Perform(transfer, path, received);
+  return Perform(transfer, path, received, std::move(stop));
 }
 
 Result<std::string> CallServer(const HttpEndpoint& endpoint, const std::string& path,
@@ -143,6 +143,7 @@ Result<std::string> CallWeightRoute(const ModelServer& model, const Replica& rep
                    CallHttp(endpoint, path, body, limit, std::move(stop)));
   Result<std::string> result = SuccessfulBody(reply, path, endpoint.key);
   if (result) return result;
+  if (IsUnflushedCache(reply.body)) return Fail(ErrorCode::kCorrupt, result.error().message);
   // The advice comes first, because a long message is cut on its way to the user.
   const std::string advice = WeightRouteAdvice(*model.dialect, path, reply.status, reply.body);
   if (!advice.empty()) return Wrap(result.error(), advice);

@@ -53,7 +53,7 @@ struct HttpResponse {
 };
 
 // Makes one request to `path` behind the endpoint's address without its /v1. kUnavailable: no whole
-// reply came within the timeout, or before `stop`.
+// reply came within the timeout, or before `stop`. A timeout of zero sets no limit.
 [[nodiscard]] Result<HttpResponse> CallHttp(const HttpEndpoint& endpoint, const std::string& path,
                                             const std::string& body, Duration timeout,
                                             std::stop_token stop = {});
@@ -67,7 +67,8 @@ struct HttpUpload {
 };
 
 [[nodiscard]] Result<HttpResponse> UploadHttp(const HttpEndpoint& endpoint, const std::string& path,
-                                              HttpUpload body, Duration timeout);
+                                              HttpUpload body, Duration timeout,
+                                              std::stop_token stop);
 
 // Opens a connection and sends no request. kUnavailable: it was not accepted within the timeout.
 [[nodiscard]] Status ConnectTo(const HttpEndpoint& endpoint, Duration timeout);
@@ -82,7 +83,8 @@ struct HttpUpload {
 [[nodiscard]] Duration WeightUpdateTimeout(const ModelServer& model);
 
 // As CallServer, for a route that lists or loads weights. It sends the key that the route takes,
-// and an error begins with the flag or setting that is missing.
+// and an error begins with the flag or setting that is missing. kCorrupt: the server has loaded the
+// weights, but keeps the KV cache of the old ones.
 [[nodiscard]] Result<std::string> CallWeightRoute(const ModelServer& model, const Replica& replica,
                                                   const std::string& path, const std::string& body,
                                                   std::stop_token stop = {});

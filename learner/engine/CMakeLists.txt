@@ -8,6 +8,8 @@ warpsmith_library(engine_process
   SRCS engine_process.cc sampler_gap.cc
   DEPS model_list wire nlohmann_json::nlohmann_json)
 warpsmith_test(sampler_gap_test SRCS sampler_gap_test.cc DEPS engine_process)
+warpsmith_test(engine_process_test SRCS engine_process_test.cc DEPS engine_process)
+add_dependencies(engine_process_test engine_files)
 warpsmith_library(reward_caller
   SRCS reward_caller.cc reward_groups.cc
   DEPS learner_core model_list packs wire nlohmann_json::nlohmann_json)

@@ -22,7 +22,7 @@ using Executor = std::function<void(std::function<void()> work)>;
 struct LearnerRun {
   // kUnopened and kUnsaved: failed in a way that may pass, tried again at next_attempt.
   // kKeeping applies a round's verdict. After kUnkept, the next verdict tries that again.
-  // kPaused: the reward function failed, and RetryStep calls it again.
+  // kPaused: the reward function failed, or the trainer failed repeatedly. RetryStep ends it.
   enum class State {
     kOpening,
     kUnopened,
@@ -54,8 +54,10 @@ struct LearnerRun {
   TimePoint next_trained{};
   std::string why_untrained;
   SamplerFacts facts;
-  std::string waits;     // why the last attempt failed, until one succeeds
-  uint32_t failure = 0;  // as in RunWaits
+  std::string waits;                  // why the last attempt failed, until one succeeds
+  uint32_t failure = 0;               // as in RunWaits
+  int trainer_failures = 0;           // It counts the attempts in a row at one piece of work.
+  std::optional<State> before_pause;  // It is set if the trainer caused the pause.
   TimePoint next_waits{};
   std::string refusal;  // of a run that has failed
   TimePoint next_refusal{};

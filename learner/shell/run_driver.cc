@@ -1,5 +1,7 @@
 #include "learner/shell/run_driver.h"
 
+#include <fmt/format.h>
+
 #include "common/base/check.h"
 #include "common/model/runs/run.h"
 #include "common/runtime/log.h"
@@ -10,6 +12,7 @@ namespace {
 
 constexpr Duration kTryAgain = std::chrono::seconds(5);          // after a full disk
 constexpr Duration kPollWrite = std::chrono::milliseconds(200);  // of a background checkpoint
+constexpr int kTrainerFailuresToPause = 3;
 
 }  // namespace
 
@@ -17,9 +20,28 @@ bool RunDriver::TakeFinished(LearnerRuns& runs) {
   busy_ = false;
   while (auto finished = finished_->TryPop()) {
     const auto run = runs.find(finished->run);
-    if (run != runs.end() && run->second->number == finished->order) finished->work(*run->second);
+    if (run == runs.end() || run->second->number != finished->order) continue;
+    finished->work(*run->second);
+    CountAttempt(*run->second, finished->trainer_failed);
   }
   return busy_;
+}
+
+void RunDriver::CountAttempt(Run& run, bool trainer_failed) {
+  if (run.state == Run::State::kReady) run.trainer_failures = 0;
+  const bool retries = run.state == Run::State::kUnopened || run.state == Run::State::kUnsaved;
+  if (!retries || !trainer_failed || ++run.trainer_failures < kTrainerFailuresToPause) return;
+  run.trainer_failures = 0;
+  run.before_pause = run.state;
+  PauseRun(run, fmt::format("training failed {} times in a row: {}", kTrainerFailuresToPause,
+                            run.waits));
+}
+
+void RunDriver::PauseRun(Run& run, std::string why) {
+  run.state = Run::State::kPaused;
+  run.failure = ++failures_;
+  run.waits = std::move(why);
+  run.next_waits = {};
 }
 
 void RunDriver::RetryStep(Run& run, uint32_t failure) {
@@ -27,13 +49,17 @@ void RunDriver::RetryStep(Run& run, uint32_t failure) {
   run.failure = 0;
   run.waits.clear();
   run.next_waits = {};
-  ScoreBatch(run);
+  if (!run.before_pause) return ScoreBatch(run);
+  run.state = *std::exchange(run.before_pause, std::nullopt);
+  run.next_attempt = {};
 }
 
 void RunDriver::Submit(Run& run, std::function<Work(RunTrainer&)> work) {
   executor_([work = std::move(work), trainer = run.trainer, finished = finished_,
              id = run.order.run, order = run.number, transport = &transport_] {
-    if (finished->Push({id, order, work(*trainer)})) transport->Wake();
+    Work then = work(*trainer);
+    if (finished->Push({id, order, std::move(then), trainer->TakeTrainerFailure()}))
+      transport->Wake();
   });
 }
 
@@ -181,10 +207,7 @@ void RunDriver::ScoreBatch(Run& run) {
       }
       LogError("reward_function_failed",
                {{"run", back.order.run}, {"why", scores.error().message}});
-      back.state = Run::State::kPaused;
-      back.failure = ++failures_;
-      back.waits = scores.error().message;
-      back.next_waits = {};
+      PauseRun(back, scores.error().message);
     };
   });
 }
@@ -215,6 +238,7 @@ void RunDriver::OnTrained(Run& run, TrainedStep trained) {
   if (options_.metrics) options_.metrics->Trained(*run.job, trained.report);
   if (trained.published) Offer(run, run.job->version, std::move(trained.published));
   run.job.reset();
+  run.trainer_failures = 0;
   run.intake->Trained(std::move(trained.report));
   run.next_taken = {};
   run.why_untrained = std::move(trained.why_untrained);

@@ -31,7 +31,7 @@ class RunDriver {
   [[nodiscard]] bool TakeFinished(LearnerRuns& runs);
   // Starts the run's next action, if one is due.
   void Advance(LearnerRun& run);
-  // Calls the reward function again, if the run is paused by that failure.
+  // Repeats the work that failed, if the run is paused by that failure.
   void RetryStep(LearnerRun& run, uint32_t failure);
   // Returns an error after which the process must end.
   [[nodiscard]] const Status& fatal() const { return fatal_; }
@@ -43,8 +43,12 @@ class RunDriver {
     RunId run;
     uint64_t order;
     Work work;
+    bool trainer_failed;
   };
 
+  // Pauses the run if this attempt was the last that a failing trainer gets.
+  void CountAttempt(Run& run, bool trainer_failed);
+  void PauseRun(Run& run, std::string why);
   // Asks for the run's task packs, and opens the run once it has all of them.
   void FetchTasks(Run& run);
   void Open(Run& run);
@@ -76,7 +80,7 @@ class RunDriver {
   WeightsTable& weights_;
   LearnerRegistration& link_;
   const Executor& executor_;
-  uint32_t failures_ = 0;  // of reward functions
+  uint32_t failures_ = 0;  // Each pause has its own number.
   bool busy_ = false;
   Status fatal_;
   // Shared with work that outlives this object.

@@ -36,6 +36,23 @@ Result<std::shared_ptr<const PublishedWeights>> WriteForWorkers(const TrainerPor
   return PublishedWeights::Open(folder.PublishedPath());
 }
 
+// Makes `call` set `failed` when it returns an error with that code.
+template <typename Value, typename... Arguments>
+void FlagErrors(std::function<Result<Value>(Arguments...)>& call, ErrorCode code, bool& failed) {
+  if (!call) return;
+  call = [inner = std::move(call), code, &failed](Arguments... arguments) {
+    Result<Value> result = inner(arguments...);
+    if (!result && result.error().code == code) failed = true;
+    return result;
+  };
+}
+
+void FlagFailures(TrainerPort& trainer, bool& failed) {
+  [&](auto&... calls) { (FlagErrors(calls, ErrorCode::kUnavailable, failed), ...); }(
+      trainer.init, trainer.load, trainer.step, trainer.publish, trainer.save, trainer.saved);
+  FlagErrors(trainer.step, ErrorCode::kExhausted, failed);  // The step ran out of memory.
+}
+
 // Makes the newest checkpoint of `from` the only one of `to`.
 Status LinkNewest(const CheckpointFolder& from, CheckpointFolder& to) {
   const Checkpoint& newest = *from.newest();
@@ -90,6 +107,7 @@ Status RunTrainer::Load() {
                                            ? Result<RunSpec>(order_.spec)
                                            : UnpackRun(order_.spec, packs_));
   ASSIGN_OR_RETURN(TrainerPort trainer, make_trainer_(spec));
+  FlagFailures(trainer, trainer_failed_);
   if (trainer.open_rewards) RETURN_IF_ERROR(trainer.open_rewards(packs_));
   ASSIGN_OR_RETURN(CheckpointFolder folder, OpenCheckpoints(path_));
 

@@ -10,6 +10,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "learner/core/batches.h"
@@ -137,6 +138,10 @@ class RunTrainer {
   // the previous best. A failed or repeated call changes nothing.
   [[nodiscard]] Status EndRound(const WeightsValidated& verdict);
 
+  // Returns whether the trainer has crashed, stalled or failed a step since the last call. A full
+  // disk or a missing host is no such failure, because waiting for it repeats no work.
+  [[nodiscard]] bool TakeTrainerFailure() { return std::exchange(trainer_failed_, false); }
+
   // After Open.
   const CheckpointFolder& folder() const { return *folder_; }
   // The run has ended: saves its last steps, and its folder is not opened again.
@@ -180,6 +185,7 @@ class RunTrainer {
   std::optional<std::pair<PolicyVersion, StepOutcome>> trained_;  // not in the journal yet
   std::deque<std::shared_ptr<const StepJob>> unsaved_;  // the steps after the newest checkpoint
   std::optional<Checkpoint> writing_;
+  bool trainer_failed_ = false;
   bool lost_ = false;  // The trainer must load the newest checkpoint again.
 };
 

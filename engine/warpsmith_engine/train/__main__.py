@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 from warpsmith_engine.errors import InputError
 from warpsmith_engine.imports import uncollected
-from warpsmith_engine.train import hosts, launch, transport
+from warpsmith_engine.train import hosts, launch, progress, transport
 
 if TYPE_CHECKING:
     import torch
@@ -30,6 +30,7 @@ def _parse(arguments: list[str]) -> argparse.Namespace:
         description="Train a language model on the learner's commands.",
     )
     parser.add_argument("--socket", type=Path, required=True, help="Unix socket to create")
+    parser.add_argument("--progress-file", type=Path, help="existing file to touch on progress")
     parser.add_argument("--loss-library", type=Path, required=True, help="warpsmith-loss.so")
     parser.add_argument(
         "--ranks", type=int, help="ranks per host (default: 1, or one per listed GPU)"
@@ -134,6 +135,8 @@ def _run_rank(options: argparse.Namespace, distributed: bool, host: str) -> NoRe
         return engine.execute(*group.broadcast((route, body)), read)
 
     if group.rank == 0:
+        if options.progress_file:
+            progress.report_to(options.progress_file)
         serve(options.socket, execute)
     while True:
         execute("", b"")

@@ -14,11 +14,12 @@ from typing import Any, TypeVar
 import torch
 import torch.distributed as dist
 
+from warpsmith_engine.train import progress
 from warpsmith_engine.train.errors import EngineError, OutOfMemoryError, classify
 
 T = TypeVar("T")
 
-# Idle ranks wait for the next command inside a collective. The learner enforces deadlines.
+# Idle ranks wait for the next command inside a collective. The learner detects a stall.
 _TIMEOUT = datetime.timedelta(days=365)
 _RENDEZVOUS_TIMEOUT = datetime.timedelta(minutes=30)
 
@@ -121,6 +122,7 @@ class Group:
         failed = torch.tensor([int(error is not None)])
         if self.size > 1:
             dist.all_reduce(failed, group=self._control)
+        progress.mark()
         if failed.item():
             errors = [each for each in self._gather(error) if each is not None]
             # Running out of memory is retried, so any other error takes precedence.

@@ -10,7 +10,7 @@ import numpy as np
 import torch
 from numpy.typing import NDArray
 
-from warpsmith_engine.train import micro_batches
+from warpsmith_engine.train import micro_batches, progress
 from warpsmith_engine.train.errors import EngineError, OutOfMemoryError
 from warpsmith_engine.train.group import Group
 from warpsmith_engine.train.layout import Role
@@ -144,6 +144,8 @@ class Passes:
             if not (isinstance(error, EngineError) and error.agreed):
                 self._failed = current.sequences
             raise
+        finally:
+            progress.mark()
 
     def _longest_that_fits(
         self,
