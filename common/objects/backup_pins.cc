@@ -14,7 +14,6 @@ namespace {
 constexpr char kPinSeparator = '_';
 constexpr const char* kPendingTarget = "pending";
 
-// The name is flat, because deleting an object leaves a marker of its folder behind.
 std::string PinTarget(std::string folder, const PolicyVersion& version) {
   std::ranges::replace(folder, '/', '-');
   return folder + "-" + ToString(version);
@@ -46,6 +45,14 @@ Status RemovePinsExcept(const ObjectStore& objects, const std::vector<std::strin
   });
   for (std::string& pin : pins) pin.insert(0, "pins/");
   return objects.Remove(pins);
+}
+
+Result<std::string> PinsOfBackup(const ObjectStore& objects, const std::string& backup) {
+  ASSIGN_OR_RETURN(const auto pins, objects.List("pins"));
+  std::string lines;
+  for (const std::string& pin : pins)
+    if (pin.starts_with(backup + kPinSeparator)) lines += pin + "\n";
+  return lines;
 }
 
 Result<BackupPins> BackupPins::List(const ObjectStore& objects) {

@@ -20,6 +20,9 @@ namespace warpsmith {
 // Also removes the mark that an interrupted backup has left.
 [[nodiscard]] Status RemovePinsExcept(const ObjectStore& objects,
                                       const std::vector<std::string>& backups);
+// Returns the names of a backup's pins, one per line.
+[[nodiscard]] Result<std::string> PinsOfBackup(const ObjectStore& objects,
+                                               const std::string& backup);
 
 class BackupPins {
  public:

@@ -1,8 +1,12 @@
 // warpsmith-objects URL COMMAND ARGUMENT... transfers files to and from S3-compatible storage for
-// object_store.h. It exits with 1 after an error, and with 3 if `get` or `find` finds nothing.
-#include <arrow/filesystem/filesystem.h>
+// object_store.h, which defines its exit statuses.
+//
+// Arrow writes Parquet, and its AWS SDK finds the credentials. Arrow's file system is not used,
+// because it cannot continue an upload, and writes a folder's marker after each deletion.
+#include <arrow/buffer.h>
 #include <arrow/filesystem/s3fs.h>
 #include <arrow/io/file.h>
+#include <arrow/io/memory.h>
 #include <arrow/json/options.h>
 #include <arrow/json/reader.h>
 #include <arrow/table.h>
@@ -10,16 +14,20 @@
 #include <parquet/arrow/writer.h>
 #include <unistd.h>
 
-#include <cstdlib>
 #include <filesystem>
-#include <functional>
 #include <iostream>
+#include <mutex>
 #include <string>
+#include <utility>
 #include <vector>
 
-namespace {
+#include "common/objects/object_store.h"
+#include "common/objects/s3/download.h"
+#include "common/objects/s3/upload.h"
+#include "common/runtime/files.h"
 
-constexpr int64_t kChunkBytes = 8 << 20;
+namespace warpsmith {
+namespace {
 
 // The lists have one element per evaluated turn. `steps` holds all steps as a JSON array.
 std::shared_ptr<arrow::Schema> EpisodeColumns() {
@@ -37,176 +45,162 @@ std::shared_ptr<arrow::Schema> EpisodeColumns() {
                         {"tenant", arrow::utf8()}});
 }
 
-arrow::Status CopyStream(arrow::io::InputStream& from, arrow::io::OutputStream& to) {
-  for (;;) {
-    ARROW_ASSIGN_OR_RAISE(const auto chunk, from.Read(kChunkBytes));
-    if (chunk->size() == 0) return arrow::Status::OK();
-    ARROW_RETURN_NOT_OK(to.Write(chunk));
+arrow::Result<std::string> EpisodesAsParquet(const std::filesystem::path& lines) {
+  constexpr int64_t kRowsPerGroup = 256;
+  auto read = arrow::json::ReadOptions::Defaults();
+  read.use_threads = false;
+  // A block must hold the longest line.
+  read.block_size =
+      static_cast<int32_t>(std::min<uint64_t>(std::filesystem::file_size(lines) + 1, INT32_MAX));
+  auto parse = arrow::json::ParseOptions::Defaults();
+  parse.explicit_schema = EpisodeColumns();
+  parse.unexpected_field_behavior = arrow::json::UnexpectedFieldBehavior::Error;
+  arrow::MemoryPool* pool = arrow::default_memory_pool();
+  ARROW_ASSIGN_OR_RAISE(const auto file, arrow::io::ReadableFile::Open(lines));
+  ARROW_ASSIGN_OR_RAISE(const auto reader, arrow::json::TableReader::Make(pool, file, read, parse));
+  ARROW_ASSIGN_OR_RAISE(const auto table, reader->Read());
+  const auto properties =
+      parquet::WriterProperties::Builder().compression(arrow::Compression::ZSTD)->build();
+  ARROW_ASSIGN_OR_RAISE(const auto output, arrow::io::BufferOutputStream::Create());
+  ARROW_RETURN_NOT_OK(parquet::arrow::WriteTable(*table, pool, output, kRowsPerGroup, properties));
+  ARROW_ASSIGN_OR_RAISE(const auto bytes, output->Finish());
+  return bytes->ToString();
+}
+
+std::string JoinKey(const std::string& first, const std::string& second) {
+  return first.empty() || second.empty() ? first + second : first + "/" + second;
+}
+
+void CollectFiles(const std::string& key, const std::filesystem::path& path,
+                  std::vector<UploadSource>& sources) {
+  if (std::filesystem::is_directory(path)) {
+    for (const auto& entry : std::filesystem::directory_iterator(path))
+      CollectFiles(JoinKey(key, entry.path().filename()), entry.path(), sources);
+    return;
+  }
+  sources.push_back(
+      {key, path == "/dev/null" ? 0 : std::filesystem::file_size(path),
+       [path](const FilePart& part) { return S3Body::OfFile(path, part.offset, part.size); }});
+}
+
+Status PutFiles(const S3Bucket& bucket, const std::string& key, const std::filesystem::path& path) {
+  std::vector<UploadSource> sources;
+  CollectFiles(key, path, sources);
+  if (!sources.empty() && sources[0].key.empty())
+    return Fail(ErrorCode::kInvalidInput, "name an object, as in s3://BUCKET/NAME");
+  return UploadObjects(bucket, sources);
+}
+
+Status PutEpisodeTable(const S3Bucket& bucket, const std::string& key,
+                       const std::filesystem::path& lines) {
+  const auto table = EpisodesAsParquet(lines);
+  if (!table.ok()) return Fail(ErrorCode::kInternal, table.status().message());
+  const auto open = [&](const FilePart& part) {
+    return S3Body::OfBytes(std::string_view(*table).substr(part.offset, part.size));
+  };
+  return UploadObjects(bucket, {{key, table->size(), open}});
+}
+
+Result<std::vector<std::string>> NamesBelow(const S3Bucket& bucket, const std::string& key) {
+  const std::string prefix = key.empty() ? "" : key + "/";
+  ASSIGN_OR_RETURN(const auto keys, bucket.ListKeys(prefix));
+  std::vector<std::string> names;
+  for (const std::string& listed : keys) {
+    // Other clients and earlier releases leave a marker of each folder.
+    if (!listed.starts_with(prefix) || listed.empty() || listed.ends_with('/')) continue;
+    std::string name = listed.substr(prefix.size());
+    // A key may have any text, and must not lead a download out of its folder.
+    if (("/" + name + "/").find("/../") == std::string::npos && !name.starts_with('/'))
+      names.push_back(std::move(name));
+  }
+  return names;
+}
+
+Status GetFiles(const S3Bucket& bucket, const std::string& key, const std::filesystem::path& path,
+                const std::filesystem::path& journal) {
+  const auto object = bucket.Head(key);
+  if (object) return DownloadObjects(bucket, {{key, path}}, journal);
+  if (object.error().code != ErrorCode::kNotFound) return tl::unexpected(object.error());
+  ASSIGN_OR_RETURN(const auto names, NamesBelow(bucket, key));
+  if (names.empty()) return Fail(ErrorCode::kNotFound, "there is no object " + key);
+  std::vector<DownloadTarget> targets;
+  for (const std::string& name : names) targets.push_back({JoinKey(key, name), path / name});
+  return DownloadObjects(bucket, targets, journal);
+}
+
+Status RunOnBucket(const S3Bucket& bucket, const std::string& root, const std::string& command,
+                   const std::vector<std::string>& words) {
+  const std::string key = JoinKey(root, words[0]);
+  if (command == "put" && words.size() == 2) return PutFiles(bucket, key, words[1]);
+  if (command == "put-episodes" && words.size() == 2) return PutEpisodeTable(bucket, key, words[1]);
+  if (command == "get" && words.size() == 3) return GetFiles(bucket, key, words[1], words[2]);
+  if (command == "get" && words.size() == 2) {
+    const std::string journal = words[1] + ".journal";
+    RETURN_IF_ERROR(GetFiles(bucket, key, words[1], journal));
+    std::filesystem::remove(journal);
+    return {};
+  }
+  if (command == "find") return bucket.Head(key).map([](const ObjectHead&) {});
+  if (command == "list") {
+    ASSIGN_OR_RETURN(const auto names, NamesBelow(bucket, key));
+    std::string lines;
+    for (const std::string& name : names) lines += name + "\n";
+    return WriteStdout(lines);
+  }
+  if (command != "remove") return Fail(ErrorCode::kInvalidInput, "there is no command " + command);
+  for (const std::string& name : words) {
+    if (JoinKey(root, name).empty()) return Fail(ErrorCode::kInvalidInput, "name an object");
+    RETURN_IF_ERROR(bucket.Delete(JoinKey(root, name)));
+  }
+  return {};
+}
+
+// The SDK may renew the credentials between two of these calls, so two readings must agree.
+S3Credentials CurrentCredentials(const arrow::fs::S3Options& options) {
+  for (S3Credentials previous;;) {
+    S3Credentials current{options.GetAccessKey(), "", ""};
+    if (current.key.empty()) return current;
+    current.secret = options.GetSecretKey();
+    current.token = options.GetSessionToken();
+    if (std::exchange(previous, current) == current) return current;
   }
 }
 
-class Prefix {
- public:
-  using Stream = std::shared_ptr<arrow::io::OutputStream>;
-
-  static arrow::Result<Prefix> Open(std::string url) {
-    // Google Cloud Storage and other S3-compatible servers reject the SDK's default checksums.
-    for (const char* variable :
-         {"AWS_REQUEST_CHECKSUM_CALCULATION", "AWS_RESPONSE_CHECKSUM_VALIDATION"})
-      setenv(variable, "when_required", /*replace=*/0);
-    ARROW_RETURN_NOT_OK(arrow::fs::EnsureS3Initialized());
-    // Without a region or an endpoint, Arrow asks Amazon for the bucket's region.
-    for (const char* variable : {"AWS_REGION", "AWS_DEFAULT_REGION"})
-      if (const char* region = std::getenv(variable); region != nullptr && *region != '\0') {
-        url += std::string("?region=") + region;
-        break;
-      }
-    Prefix prefix;
-    ARROW_ASSIGN_OR_RAISE(auto options, arrow::fs::S3Options::FromUri(url, &prefix.root_));
-    // Only the AWS SDKs of other languages read this variable themselves.
-    if (const char* bundle = std::getenv("AWS_CA_BUNDLE")) options.tls_ca_file_path = bundle;
-    options.connect_timeout = 5;
-    options.request_timeout = 60;
-    options.retry_strategy = arrow::fs::S3RetryStrategy::GetAwsStandardRetryStrategy(2);
-    options.background_writes = false;  // Background writes would buffer a whole checkpoint.
-    options.allow_delayed_open = true;  // A small object then takes one request.
-    ARROW_ASSIGN_OR_RAISE(prefix.storage_, arrow::fs::S3FileSystem::Make(options));
-    return prefix;
-  }
-
-  [[nodiscard]] arrow::Status Put(const std::string& name,
-                                  const std::filesystem::path& path) const {
-    if (std::filesystem::is_directory(path)) {
-      for (const auto& entry : std::filesystem::directory_iterator(path))
-        ARROW_RETURN_NOT_OK(Put(Join(name, entry.path().filename()), entry.path()));
-      return arrow::Status::OK();
-    }
-    ARROW_ASSIGN_OR_RAISE(const auto file, arrow::io::ReadableFile::Open(path));
-    return Write(name, [&](const Stream& object) { return CopyStream(*file, *object); });
-  }
-
-  [[nodiscard]] arrow::Status PutEpisodes(const std::string& name,
-                                          const std::filesystem::path& lines) const {
-    constexpr int64_t kRowsPerGroup = 256;
-    auto read = arrow::json::ReadOptions::Defaults();
-    read.use_threads = false;
-    // A block must hold the longest line.
-    read.block_size =
-        static_cast<int32_t>(std::min<uint64_t>(std::filesystem::file_size(lines) + 1, INT32_MAX));
-    auto parse = arrow::json::ParseOptions::Defaults();
-    parse.explicit_schema = EpisodeColumns();
-    parse.unexpected_field_behavior = arrow::json::UnexpectedFieldBehavior::Error;
-    arrow::MemoryPool* pool = arrow::default_memory_pool();
-    ARROW_ASSIGN_OR_RAISE(const auto file, arrow::io::ReadableFile::Open(lines));
-    ARROW_ASSIGN_OR_RAISE(const auto reader,
-                          arrow::json::TableReader::Make(pool, file, read, parse));
-    ARROW_ASSIGN_OR_RAISE(const auto table, reader->Read());
-    const auto properties =
-        parquet::WriterProperties::Builder().compression(arrow::Compression::ZSTD)->build();
-    return Write(name, [&](const Stream& object) {
-      return parquet::arrow::WriteTable(*table, pool, object, kRowsPerGroup, properties);
-    });
-  }
-
-  [[nodiscard]] arrow::Status Get(const std::string& name,
-                                  const std::filesystem::path& path) const {
-    ARROW_ASSIGN_OR_RAISE(const auto info, storage_->GetFileInfo(Join(root_, name)));
-    if (info.IsFile()) return Download(name, path);
-    ARROW_ASSIGN_OR_RAISE(const auto names, List(name));
-    if (names.empty()) return arrow::Status::KeyError("there is no object ", name);
-    for (const std::string& below : names)
-      ARROW_RETURN_NOT_OK(Download(Join(name, below), path / below));
-    return arrow::Status::OK();
-  }
-
-  [[nodiscard]] arrow::Status Find(const std::string& name) const {
-    ARROW_ASSIGN_OR_RAISE(const auto info, storage_->GetFileInfo(Join(root_, name)));
-    return info.IsFile() ? arrow::Status::OK() : arrow::Status::KeyError("there is no object");
-  }
-
-  [[nodiscard]] arrow::Result<std::vector<std::string>> List(const std::string& name) const {
-    arrow::fs::FileSelector selector;
-    selector.base_dir = Join(root_, name);
-    selector.recursive = selector.allow_not_found = true;
-    ARROW_ASSIGN_OR_RAISE(const auto infos, storage_->GetFileInfo(selector));
-    std::vector<std::string> names;
-    for (const arrow::fs::FileInfo& info : infos) {
-      std::string below = info.path().substr(selector.base_dir.size() + 1);
-      // A key may have any text, and must not lead a download out of its folder.
-      if (info.IsFile() && ("/" + below + "/").find("/../") == std::string::npos &&
-          !below.starts_with('/'))
-        names.push_back(std::move(below));
-    }
-    return names;
-  }
-
-  [[nodiscard]] arrow::Status Remove(const std::string& name) const {
-    return storage_->DeleteFile(Join(root_, name));
-  }
-
- private:
-  static std::string Join(const std::string& first, const std::string& second) {
-    return first.empty() || second.empty() ? first + second : first + "/" + second;
-  }
-
-  // Closing a stream would publish the bytes so far, so a failed upload is aborted.
-  [[nodiscard]] arrow::Status Write(const std::string& name,
-                                    const std::function<arrow::Status(const Stream&)>& fill) const {
-    ARROW_ASSIGN_OR_RAISE(const Stream object, storage_->OpenOutputStream(Join(root_, name)));
-    arrow::Status filled = fill(object);
-    if (filled.ok()) return object->Close();
-    if (!object->Abort().ok()) {
-      std::cerr << filled.message() << "\n";
-      _exit(1);
-    }
-    return filled;
-  }
-
-  [[nodiscard]] arrow::Status Download(const std::string& name,
-                                       const std::filesystem::path& path) const {
-    if (path.has_parent_path()) std::filesystem::create_directories(path.parent_path());
-    ARROW_ASSIGN_OR_RAISE(const auto object, storage_->OpenInputStream(Join(root_, name)));
-    ARROW_ASSIGN_OR_RAISE(const auto file, arrow::io::FileOutputStream::Open(path));
-    ARROW_RETURN_NOT_OK(CopyStream(*object, *file));
-    if (fsync(file->file_descriptor()) != 0) return arrow::Status::IOError("cannot write ", path);
-    return file->Close();
-  }
-
-  std::shared_ptr<arrow::fs::S3FileSystem> storage_;
-  std::string root_;  // This is the bucket and the prefix.
-};
-
-arrow::Status Run(const std::vector<std::string>& words) {
-  if (words.size() == 2 && words[1] == "check") return arrow::Status::OK();
-  if (words.size() < 3) return arrow::Status::Invalid("usage: URL COMMAND NAME [PATH]");
-  const std::string& command = words[1];
-  ARROW_ASSIGN_OR_RAISE(const Prefix prefix, Prefix::Open(words[0]));
-  if (words.size() == 4) {
-    if (command == "put") return prefix.Put(words[2], words[3]);
-    if (command == "put-episodes") return prefix.PutEpisodes(words[2], words[3]);
-    if (command == "get") return prefix.Get(words[2], words[3]);
-  }
-  if (command == "find") return prefix.Find(words[2]);
-  if (command == "list") {
-    ARROW_ASSIGN_OR_RAISE(const auto names, prefix.List(words[2]));
-    for (const std::string& name : names) std::cout << name << "\n";
-    return std::cout.flush() ? arrow::Status::OK() : arrow::Status::IOError("the disk is full");
-  }
-  if (command != "remove") return arrow::Status::Invalid("there is no command ", command);
-  for (size_t i = 2; i < words.size(); ++i) ARROW_RETURN_NOT_OK(prefix.Remove(words[i]));
-  return arrow::Status::OK();
+Status RunObjectsCommand(const std::vector<std::string>& words) {
+  if (words.size() == 2 && words[1] == "check") return {};
+  if (words.size() < 3) return Fail(ErrorCode::kInvalidInput, "usage: URL COMMAND NAME [PATH]");
+  ASSIGN_OR_RETURN(S3Settings settings, S3Settings::Read());
+  if (const auto started = arrow::fs::EnsureS3Initialized(); !started.ok())
+    return Fail(ErrorCode::kInternal, started.message());
+  // Without a region, Arrow asks Amazon for that of the bucket.
+  std::string path;
+  const auto options = arrow::fs::S3Options::FromUri(
+      words[0] + (settings.region.empty() ? "" : "?region=" + settings.region), &path);
+  if (!options.ok()) return Fail(ErrorCode::kUnavailable, options.status().message());
+  settings.region = options->region;
+  const size_t slash = std::min(path.find('/'), path.size());
+  // Each search that finds no credentials waits for the instance metadata service.
+  const bool is_anonymous = options->GetAccessKey().empty();
+  const S3Connection connection(std::move(settings), path.substr(0, slash), [&] {
+    return is_anonymous ? S3Credentials() : CurrentCredentials(*options);
+  });
+  return RunOnBucket(S3Bucket(connection), path.substr(std::min(slash + 1, path.size())), words[1],
+                     {words.begin() + 2, words.end()});
 }
 
 }  // namespace
+}  // namespace warpsmith
 
 int main(int argc, char** argv) {
-  arrow::Status status;
+  using warpsmith::ErrorCode;
+  warpsmith::Status status;
   try {
-    status = Run({argv + 1, argv + argc});
+    status = warpsmith::RunObjectsCommand({argv + 1, argv + argc});
   } catch (const std::exception& error) {
-    status = arrow::Status::IOError(error.what());
+    status = warpsmith::Fail(ErrorCode::kInternal, error.what());
   }
-  if (status.ok()) _exit(0);  // The AWS SDK has nothing to save, and is slow to shut down.
-  std::cerr << status.message() << "\n";
-  _exit(status.IsKeyError() ? 3 : 1);
+  if (status) _exit(0);  // The AWS SDK has nothing to save, and is slow to shut down.
+  std::cerr << status.error().message << "\n";
+  if (status.error().code == ErrorCode::kNotFound) _exit(warpsmith::kNoObjectStatus);
+  _exit(status.error().code == ErrorCode::kInternal ? warpsmith::kLocalFileStatus : 1);
 }

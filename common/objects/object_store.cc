@@ -50,7 +50,6 @@ ObjectStore ObjectStore::StoppedBy(std::stop_token stop) const {
 }
 
 Result<std::string> ObjectStore::Call(const std::vector<std::string>& arguments) const {
-  constexpr int kNotFoundStatus = 3;
   SubprocessOptions command{.argv = {ProgramDirectory() / "warpsmith-objects", url_}};
   command.argv.insert(command.argv.end(), arguments.begin(), arguments.end());
   ASSIGN_OR_RETURN(
@@ -59,8 +58,10 @@ Result<std::string> ObjectStore::Call(const std::vector<std::string>& arguments)
   if (child.status == 0) return child.captured.at(1);
   std::string errors = child.captured.at(2);
   while (errors.ends_with('\n')) errors.pop_back();
-  return Fail(child.status == kNotFoundStatus ? ErrorCode::kNotFound : ErrorCode::kUnavailable,
-              url_ + ": " + (errors.empty() ? "warpsmith-objects was killed" : errors));
+  ErrorCode code = ErrorCode::kUnavailable;
+  if (child.status == kNoObjectStatus) code = ErrorCode::kNotFound;
+  if (child.status == kLocalFileStatus) code = ErrorCode::kInternal;
+  return Fail(code, url_ + ": " + (errors.empty() ? "warpsmith-objects was killed" : errors));
 }
 
 Status ObjectStore::Put(const std::filesystem::path& path, const std::string& name) const {
@@ -73,8 +74,9 @@ Status ObjectStore::PutEpisodes(const std::filesystem::path& lines, const std::s
   return {};
 }
 
-Status ObjectStore::Get(const std::string& name, const std::filesystem::path& path) const {
-  RETURN_IF_ERROR(Call({"get", name, path}));
+Status ObjectStore::Get(const std::string& name, const std::filesystem::path& path,
+                        const std::filesystem::path& journal) const {
+  RETURN_IF_ERROR(Call({"get", name, path, journal}));
   return {};
 }
 

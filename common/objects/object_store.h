@@ -18,11 +18,15 @@ namespace warpsmith {
 
 [[nodiscard]] inline bool IsObjectUrl(std::string_view text) { return text.starts_with("s3://"); }
 
+// warpsmith-objects exits with these statuses, or with 1 after any other error.
+inline constexpr int kNoObjectStatus = 3;
+inline constexpr int kLocalFileStatus = 4;
+
 // Describes the setting `object_store`.
 [[nodiscard]] FieldNotes ObjectStoreNotes(const std::string& contents);
 
 // A name is relative to the prefix. A call fails with kUnavailable if the storage does, or if a
-// stop was requested.
+// stop was requested, and with kInternal if a local file cannot be read or written.
 class ObjectStore {
  public:
   // Checks the URL and the installation, and does not contact the storage.
@@ -30,18 +34,22 @@ class ObjectStore {
   [[nodiscard]] ObjectStore StoppedBy(std::stop_token stop) const;
   [[nodiscard]] const std::string& url() const { return url_; }
 
-  // Uploads a file, or all files below a folder. Each object appears whole or not at all.
+  // Uploads a file, or all files below a folder. Each object appears whole or not at all. The same
+  // call continues an interrupted upload, in any process.
   [[nodiscard]] Status Put(const std::filesystem::path& path, const std::string& name) const;
   // Uploads a file of JSON lines as one Parquet file with the columns that main.cc lists.
   [[nodiscard]] Status PutEpisodes(const std::filesystem::path& lines,
                                    const std::string& name) const;
-  // Downloads an object, or all objects below a name. Fails with kNotFound if there is none.
-  [[nodiscard]] Status Get(const std::string& name, const std::filesystem::path& path) const;
+  // Downloads an object, or all objects below a name. Fails with kNotFound if there is none. A
+  // later call with the same `journal` file fetches only what `path` lacks. Several downloads may
+  // share a journal, which the caller deletes.
+  [[nodiscard]] Status Get(const std::string& name, const std::filesystem::path& path,
+                           const std::filesystem::path& journal) const;
   // Returns whether the URL names one object instead of a prefix.
   [[nodiscard]] Result<bool> IsObject() const;
   // Returns the sorted names of all objects below `name`, relative to it.
   [[nodiscard]] Result<std::vector<std::string>> List(const std::string& name) const;
-  // Deletes the objects in this order.
+  // Deletes the objects in this order. An absent one is no error.
   [[nodiscard]] Status Remove(const std::vector<std::string>& names) const;
 
  private:

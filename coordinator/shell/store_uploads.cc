@@ -7,11 +7,13 @@
 #include <map>
 #include <utility>
 
+#include "common/base/text.h"
 #include "common/model/outcomes/outcome.h"
 #include "common/model/runs/validation.h"
 #include "common/objects/backup_pins.h"
 #include "common/objects/cluster_names.h"
 #include "common/objects/prefix_owner.h"
+#include "common/objects/resumable_folder.h"
 #include "common/runtime/files.h"
 #include "common/runtime/log.h"
 #include "common/runtime/pause.h"
@@ -27,8 +29,9 @@ namespace {
 
 constexpr Duration kArchivePoll = std::chrono::milliseconds(200);
 constexpr Duration kUploadRetry = std::chrono::seconds(2);
-// A failed backup has copied the whole store, so it is repeated less often.
+// A failed backup may have copied the whole store, so it is repeated less often.
 constexpr Duration kBackupRetry = std::chrono::minutes(1);
+constexpr const char* kBackupCopy = "store.sqlite";
 
 // A damaged step is logged and left out, because it must not stop retention for good.
 Result<Steps> ReadStepsOfJob(Database& db, uint64_t job) {
@@ -140,6 +143,34 @@ Status StoreUploads::ArchivePart(const ObjectStore& objects) {
   return {};
 }
 
+// An earlier copy is used only while it is the newest, and while its pins are all there. Another
+// leader removes them when it begins a backup.
+Result<std::string> StoreUploads::PrepareBackup(const ObjectStore& objects,
+                                                const std::filesystem::path& folder,
+                                                const std::vector<std::string>& stored,
+                                                const std::string& new_name) const {
+  const std::filesystem::path description = folder / "description";
+  const auto describe = [&](const std::string& name) {
+    return PinsOfBackup(objects, name).map([&](const std::string& pins) {
+      return fmt::format("{}\n{}\n{}", name, options_.restored_epoch, pins);
+    });
+  };
+  const std::string earlier = ReadFile(description).value_or("");
+  if (std::string name(FirstLine(earlier)); name > (stored.empty() ? "" : stored.back())) {
+    ASSIGN_OR_RETURN(const std::string current, describe(name));
+    if (current == earlier) return name;
+  }
+  std::error_code absent;
+  for (const auto& file : {description, folder / kBackupCopy})
+    std::filesystem::remove(file, absent);
+  RETURN_IF_ERROR(RemovePinsExcept(objects, stored));  // A failed attempt may have left some.
+  RETURN_IF_ERROR(PinNewestCheckpoints(objects, new_name));
+  ASSIGN_OR_RETURN(const std::string text, describe(new_name));
+  RETURN_IF_ERROR(BackUpStore(options_.location, folder / kBackupCopy));
+  RETURN_IF_ERROR(WriteFileAtomically(description, text));
+  return new_name;
+}
+
 // The stored backups' names hold the schedule, so it survives a restart or a takeover.
 Status StoreUploads::BackUpIfDue(const ObjectStore& objects) {
   const auto now = std::chrono::system_clock::now();
@@ -153,15 +184,19 @@ Status StoreUploads::BackUpIfDue(const ObjectStore& objects) {
     return ClusterOfObject(name) != options_.cluster || !ScheduledBackupTimeMs(name);
   });
   if (!names.empty()) newest_backup_ms_ = ScheduledBackupTimeMs(names.back()).value_or(0);
+  ASSIGN_OR_RETURN(const ResumableFolder scratch,
+                   ResumableFolder::Open("backup " + objects.url() + " " + options_.cluster));
   if (names.empty() || names.back() <= outdated) {
-    ASSIGN_OR_RETURN(const TempDirectory scratch, TempDirectory::Make("backup"));
-    RETURN_IF_ERROR(RemovePinsExcept(objects, names));  // A failed attempt may have left some.
-    names.push_back(ScheduledBackupName(options_.cluster, now));
-    RETURN_IF_ERROR(PinNewestCheckpoints(objects, names.back()));
-    RETURN_IF_ERROR(BackUpStore(options_.location, scratch.path() / names.back()));
-    RETURN_IF_ERROR(objects.Put(scratch.path() / names.back(), "backups/" + names.back()));
-    LogInfo("backup_uploaded", {{"object", "backups/" + names.back()}});
+    ASSIGN_OR_RETURN(
+        const std::string name,
+        PrepareBackup(objects, scratch.path(), names, ScheduledBackupName(options_.cluster, now)));
+    Status sent = objects.Put(scratch.path() / kBackupCopy, "backups/" + name);
+    if (!sent && sent.error().code == ErrorCode::kInternal) scratch.Discard();
+    if (!sent) return sent;
+    names.push_back(name);
+    LogInfo("backup_uploaded", {{"object", "backups/" + name}});
   }
+  scratch.Discard();
   newest_backup_ = names.back();
   newest_backup_ms_ = ScheduledBackupTimeMs(newest_backup_).value_or(0);
   const auto expired = names.size() - std::min(names.size(), options_.keep_backups);

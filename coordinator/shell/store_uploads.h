@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "common/objects/object_store.h"
 #include "coordinator/shell/sql_store.h"
@@ -39,6 +40,12 @@ class StoreUploads {
  private:
   [[nodiscard]] Status ArchivePart(const ObjectStore& objects);
   [[nodiscard]] Status BackUpIfDue(const ObjectStore& objects);
+  // Copies the store into `folder`, unless that holds the copy of an interrupted upload. Returns
+  // the backup's name. `stored` has the sorted names of the uploaded backups.
+  [[nodiscard]] Result<std::string> PrepareBackup(const ObjectStore& objects,
+                                                  const std::filesystem::path& folder,
+                                                  const std::vector<std::string>& stored,
+                                                  const std::string& new_name) const;
 
   SqlStore& store_;
   const Options options_;

@@ -1,15 +1,19 @@
 #include "learner/shell/checkpoint_mirror.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <chrono>
 #include <set>
 #include <utility>
 #include <vector>
 
+#include "common/model/episodes/trajectory.h"
 #include "common/model/messages/transferred_files.h"
 #include "common/model/runs/run_history.h"
 #include "common/objects/backup_pins.h"
 #include "common/objects/prefix_owner.h"
+#include "common/runtime/checksum.h"
 #include "common/runtime/files.h"
 #include "common/runtime/log.h"
 #include "common/runtime/pause.h"
@@ -24,6 +28,8 @@ constexpr Duration kMirrorPoll = std::chrono::seconds(1);
 constexpr Duration kDeletionInterval = std::chrono::minutes(10);
 // This object follows the last file of an upload of conversations.
 constexpr const char* kCompleteSuffix = ".complete";
+// This folder holds the links of the checkpoint whose upload has begun.
+constexpr const char* kOutgoingFolder = "outgoing";
 
 std::vector<std::string> EntriesOf(const std::filesystem::path& folder) {
   std::vector<std::string> names;
@@ -47,13 +53,13 @@ std::optional<PolicyVersion> NewestOnDisk(const std::filesystem::path& folder) {
 
 Status DownloadCheckpoint(const ObjectStore& objects, const StoredCheckpoints& stored,
                           const std::string& folder, const PolicyVersion& version,
-                          const std::filesystem::path& to) {
+                          const std::filesystem::path& to, const std::filesystem::path& journal) {
   std::set<std::filesystem::path> entries;  // All shards share one entry.
   for (const auto& file : stored.FilesIn(folder))
     if (file.version == version)
       entries.insert(*std::filesystem::path(file.name).lexically_relative(folder).begin());
   for (const std::filesystem::path& entry : entries)
-    RETURN_IF_ERROR(objects.Get(kLearnerObjects + (folder / entry).string(), to / entry));
+    RETURN_IF_ERROR(objects.Get(kLearnerObjects + (folder / entry).string(), to / entry, journal));
   return {};
 }
 
@@ -108,8 +114,8 @@ Status CheckpointMirror::Restore(const StoredCheckpoints& stored) {
     if (mark.parent_path() != kUploadsFolder || mark.extension() != kCompleteSuffix) continue;
     const std::string name = mark.parent_path() / mark.stem();
     if (std::error_code none; std::filesystem::exists(directory_ / name, none)) continue;
-    RETURN_IF_ERROR(ReplaceFolder(name, [&](const std::filesystem::path& incoming) {
-      return objects_.Get(kLearnerObjects + name, incoming);
+    RETURN_IF_ERROR(ReplaceFolder(name, "", [&](const auto& incoming, const auto& journal) {
+      return objects_.Get(kLearnerObjects + name, incoming, journal);
     }));
   }
   return {};
@@ -134,21 +140,29 @@ Status CheckpointMirror::DownloadRun(const ObjectStore& objects, const StoredChe
   const auto local = NewestOnDisk(directory_ / folders[0]);
   if (!newest || local > newest) return {};
   if (local == newest && NewestOnDisk(directory_ / folders[1]) >= best) return {};
-  return ReplaceFolder(folders[0], [&](const std::filesystem::path& incoming) -> Status {
-    RETURN_IF_ERROR(DownloadCheckpoint(objects, stored, folders[0], *newest, incoming));
+  const bool finished = stored.HasFinished(run) && !IsReopened(run);
+  const std::string contents =
+      fmt::format("{} {} {}", ToString(*newest), best ? ToString(*best) : "", finished);
+  const auto fill = [&](const auto& incoming, const auto& journal) -> Status {
+    RETURN_IF_ERROR(DownloadCheckpoint(objects, stored, folders[0], *newest, incoming, journal));
     if (best)
       RETURN_IF_ERROR(DownloadCheckpoint(objects, stored, folders[1], *best,
-                                         CheckpointFolder::BestOf(incoming)));
-    if (!stored.HasFinished(run) || IsReopened(run)) return {};
-    return WriteFileAtomically(incoming / "finished", "");
-  });
+                                         CheckpointFolder::BestOf(incoming), journal));
+    return finished ? WriteFileAtomically(incoming / "finished", "") : Status();
+  };
+  return ReplaceFolder(folders[0], contents, fill);
 }
 
-Status CheckpointMirror::ReplaceFolder(
-    const std::string& name, const std::function<Status(const std::filesystem::path&)>& fill) {
+Status CheckpointMirror::ReplaceFolder(const std::string& name, const std::string& contents,
+                                       const FolderFiller& fill) {
   const std::filesystem::path folder = directory_ / name;
-  ASSIGN_OR_RETURN(const auto incoming, EmptyFolder(directory_ / "incoming"));
-  RETURN_IF_ERROR(fill(incoming));
+  const std::filesystem::path downloads = directory_ / "incoming";
+  const std::filesystem::path incoming = downloads / Xxh128Hex(name + " " + contents);
+  if (std::error_code none; !std::filesystem::exists(incoming, none)) {
+    RETURN_IF_ERROR(EmptyFolder(downloads));
+    RETURN_IF_ERROR(MakeDirectories(incoming));
+  }
+  RETURN_IF_ERROR(fill(incoming, downloads / "journal"));
   if (std::error_code none; std::filesystem::exists(folder, none)) {
     ASSIGN_OR_RETURN(const auto aside, EmptyFolder(directory_ / "stale" / name));
     RETURN_IF_ERROR(CommitFile(folder, aside));
@@ -171,6 +185,17 @@ Result<bool> CheckpointMirror::Upload(const ObjectStore& objects) {
     sent = true;
     return {};
   };
+  for (const RunId run : RunsOnDisk(directory_ / kOutgoingFolder))
+    for (const std::string& folder : FoldersOfRun(run)) {
+      const auto begun = NewestOnDisk(directory_ / kOutgoingFolder / folder);
+      if (!begun) continue;
+      if (StandingOfCheckpoint(facts_, run, *begun) == CheckpointStanding::kUsable &&
+          !IsSuperseded(stored, run, folder, *begun)) {
+        RETURN_IF_ERROR(UploadOutgoing(objects, folder, stored));
+        sent = true;
+      }
+      RETURN_IF_ERROR(EmptyFolder(directory_ / kOutgoingFolder));
+    }
   for (const std::string& upload : EntriesOf(directory_ / kUploadsFolder)) {
     const std::string name = std::string(kUploadsFolder) + "/" + upload;
     if (name.ends_with(".partial") || stored.names.contains(name + kCompleteSuffix)) continue;
@@ -196,34 +221,50 @@ Result<bool> CheckpointMirror::Upload(const ObjectStore& objects) {
   return sent;
 }
 
+bool CheckpointMirror::IsSuperseded(const StoredCheckpoints& stored, RunId run,
+                                    const std::string& folder, const PolicyVersion& version) const {
+  return std::ranges::any_of(stored.VersionsIn(folder), [&](const PolicyVersion& other) {
+    return other == version || (other > version && StandingOfCheckpoint(facts_, run, other) ==
+                                                       CheckpointStanding::kUsable);
+  });
+}
+
 Result<bool> CheckpointMirror::UploadNewest(const ObjectStore& objects, RunId run,
                                             const std::string& folder, StoredCheckpoints& stored) {
   const auto newest = CheckpointFolder::NewestFiles(directory_ / folder);
-  if (!newest) return false;
-  const auto supersedes = [&](const PolicyVersion& version) {
-    return version == newest->version ||
-           (version > newest->version &&
-            StandingOfCheckpoint(facts_, run, version) == CheckpointStanding::kUsable);
-  };
-  if (std::ranges::any_of(stored.VersionsIn(folder), supersedes)) return false;
-  const auto name_of = [&](const auto& path) { return folder + "/" + path.filename().string(); };
-  const std::string manifest = name_of(newest->manifest);
-  const std::string weights = name_of(newest->weights);
+  if (!newest || IsSuperseded(stored, run, folder, newest->version)) return false;
   // The learner prunes checkpoints while it trains, so the upload reads links of its own.
-  ASSIGN_OR_RETURN(const auto links, EmptyFolder(directory_ / "outgoing"));
-  RETURN_IF_ERROR(LinkWeights(newest->weights, links / "weights"));
-  RETURN_IF_ERROR(LinkWeights(newest->manifest, links / "manifest"));
-  RETURN_IF_ERROR(objects.Put(links / "weights", kLearnerObjects + weights));
-  RETURN_IF_ERROR(objects.Put(links / "manifest", kLearnerObjects + manifest));
+  ASSIGN_OR_RETURN(const auto outgoing, EmptyFolder(directory_ / kOutgoingFolder));
+  RETURN_IF_ERROR(MakeDirectories(outgoing / folder));
+  for (const std::filesystem::path& file : {newest->weights, newest->manifest})
+    RETURN_IF_ERROR(LinkWeights(file, outgoing / folder / file.filename()));
+  RETURN_IF_ERROR(UploadOutgoing(objects, folder, stored));
+  RETURN_IF_ERROR(EmptyFolder(outgoing));
+  return true;
+}
+
+Status CheckpointMirror::UploadOutgoing(const ObjectStore& objects, const std::string& folder,
+                                        StoredCheckpoints& stored) {
+  const std::filesystem::path outgoing = directory_ / kOutgoingFolder;
+  const auto files = CheckpointFolder::NewestFiles(outgoing / folder);
+  if (!files) return Fail(ErrorCode::kInternal, outgoing.string() + " has lost its checkpoint");
+  const auto name_of = [&](const auto& path) { return folder + "/" + path.filename().string(); };
+  const std::string manifest = name_of(files->manifest);
+  const std::string weights = name_of(files->weights);
+  Status sent = objects.Put(files->weights, kLearnerObjects + weights).and_then([&] {
+    return objects.Put(files->manifest, kLearnerObjects + manifest);
+  });
+  // A checkpoint that cannot be read must not hold up its successors.
+  if (!sent && sent.error().code == ErrorCode::kInternal) RETURN_IF_ERROR(EmptyFolder(outgoing));
+  if (!sent) return sent;
   LogInfo("checkpoint_uploaded", {{"object", kLearnerObjects + manifest}});
 
   stored.names.insert(manifest);
-  const std::vector<std::string> shards = EntriesOf(links / "weights");
+  const std::vector<std::string> shards = EntriesOf(files->weights);
   if (shards.empty()) stored.names.insert(weights);
   for (const std::string& shard : shards)
     stored.names.insert(std::filesystem::path(weights) / shard);
-  RETURN_IF_ERROR(EmptyFolder(links));
-  return true;
+  return {};
 }
 
 Status CheckpointMirror::DeleteReplaced(const ObjectStore& objects, StoredCheckpoints& stored) {

@@ -3,7 +3,8 @@
 // The objects below `learner/` have the layout of the learner's directory. A checkpoint's manifest
 // is uploaded last. Its predecessor is deleted after that, unless a backup has pinned it or it
 // precedes a restore. Training never waits for an upload: if uploads are slower than checkpoints,
-// those in between are skipped.
+// those in between are skipped. An upload that has begun is finished first, also after a restart,
+// so that repeated interruptions cannot keep every checkpoint out of the storage.
 #pragma once
 
 #include <filesystem>
@@ -35,6 +36,9 @@ class CheckpointMirror {
   void Finish();
 
  private:
+  using FolderFiller = std::function<Status(const std::filesystem::path& folder,
+                                            const std::filesystem::path& journal)>;
+
   // Lists the checkpoints, after checking that they are this cluster's.
   [[nodiscard]] Result<StoredCheckpoints> ClaimAndList(const ObjectStore& objects) const;
   // Returns true only for a run that a restored store has not finished.
@@ -44,12 +48,18 @@ class CheckpointMirror {
   [[nodiscard]] Status DownloadRun(const ObjectStore& objects, const StoredCheckpoints& stored,
                                    RunId run);
   // Lets `fill` write a folder, which then appears whole. An existing one moves to `stale/`.
-  [[nodiscard]] Status ReplaceFolder(
-      const std::string& name, const std::function<Status(const std::filesystem::path&)>& fill);
+  // `fill` gets the files of an interrupted call that had the same name and `contents`.
+  [[nodiscard]] Status ReplaceFolder(const std::string& name, const std::string& contents,
+                                     const FolderFiller& fill);
+  // Returns whether the storage has this version, or a later one that is usable.
+  [[nodiscard]] bool IsSuperseded(const StoredCheckpoints& stored, RunId run,
+                                  const std::string& folder, const PolicyVersion& version) const;
   // Returns false if there was nothing to upload.
   [[nodiscard]] Result<bool> Upload(const ObjectStore& objects);
   [[nodiscard]] Result<bool> UploadNewest(const ObjectStore& objects, RunId run,
                                           const std::string& folder, StoredCheckpoints& stored);
+  [[nodiscard]] Status UploadOutgoing(const ObjectStore& objects, const std::string& folder,
+                                      StoredCheckpoints& stored);
   [[nodiscard]] Status DeleteReplaced(const ObjectStore& objects, StoredCheckpoints& stored);
 
   const std::filesystem::path directory_;

@@ -95,8 +95,8 @@ Result<std::optional<PolicyVersion>> NewestUsableCheckpoint(const ObjectStore& o
     if (standing != CheckpointStanding::kUnreported) continue;
     ASSIGN_OR_RETURN(const TempDirectory scratch, TempDirectory::Make("manifest"));
     const std::filesystem::path manifest = scratch.path() / (ToString(version) + ".json");
-    RETURN_IF_ERROR(
-        objects.Get(kLearnerObjects + folder + "/" + manifest.filename().string(), manifest));
+    RETURN_IF_ERROR(objects.Get(kLearnerObjects + folder + "/" + manifest.filename().string(),
+                                manifest, scratch.path() / "journal"));
     if (!IsLostFile(manifest, facts, *FindRunHistory(facts, run))) newest = version;
   }
   return newest;

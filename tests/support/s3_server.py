@@ -53,6 +53,7 @@ class SeaweedFs:
         ]
         words += ["-master.volumeSizeLimitMB=64", "-volume.max=100", "-s3.port.iceberg=0"]
         words += ["-master.electionTimeout=200ms", "-master.heartbeatInterval=50ms"]
+        words += ["-s3.domainName=localhost"]
         words += [f"-{name}={port}" for name, port in self._ports.items()]
         with (self._folder / "log").open("a") as log:
             self._server = subprocess.Popen(

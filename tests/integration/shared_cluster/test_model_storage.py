@@ -46,7 +46,10 @@ def test_full_a_sharded_language_model_resumes_and_is_exported(server, tmp_path)
         call("resume", "1")
         await_("the run's end", lambda: status()["ended_at_ms"], 600)
         assert status()["state"] == "complete"
+        for name in (".incomplete-export", "left-over"):  # An earlier export was interrupted.
+            server.files.open_output_stream(f"kernels/exported/{name}").close()
         call("export", "1", "-o", "s3://kernels/exported")
     check_consumed_once(cluster.directory, 1, restored=True)
     exported = {file.name for file in server.download("exported", tmp_path / "exported")}
     assert {"config.json", "model.safetensors"} <= exported
+    assert not exported & {".incomplete-export", "left-over"}

@@ -11,6 +11,7 @@
 
 #include "common/objects/cluster_names.h"
 #include "common/objects/prefix_owner.h"
+#include "common/objects/resumable_folder.h"
 #include "common/runtime/files.h"
 #include "coordinator/shell/sqlite_histories.h"
 #include "coordinator/shell/sqlite_records.h"
@@ -55,7 +56,11 @@ Result<BackupSource> FetchBackup(const std::string& given, const std::filesystem
     ASSIGN_OR_RETURN(object, NewestScheduledBackup(objects));
     source.name += "/" + object;
   }
-  RETURN_IF_ERROR(objects.Get(object, source.file));
+  ASSIGN_OR_RETURN(const ResumableFolder partial,
+                   ResumableFolder::Open("restore " + objects.url()));
+  RETURN_IF_ERROR(objects.Get(object, partial.path() / "backup", partial.path() / "journal"));
+  RETURN_IF_ERROR(CommitFile(partial.path() / "backup", source.file));
+  partial.Discard();
   const std::string folder = source.name.substr(0, source.name.rfind('/'));
   const std::string above = folder.substr(0, folder.rfind('/'));
   if (folder.ends_with("/backups") && IsObjectUrl(above)) source.prefix = above;

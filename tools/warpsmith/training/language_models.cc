@@ -78,13 +78,25 @@ Result<int> ExportAtLearner(const ExportModelOptions& options, const std::string
 Result<int> ExportToObjectStore(ExportModelOptions options) {
   const std::string url = options.output;
   ASSIGN_OR_RETURN(const ObjectStore objects, ObjectStore::Open(url));
-  ASSIGN_OR_RETURN(const auto present, objects.List(""));
-  if (!present.empty()) return Fail(ErrorCode::kInvalidInput, url + " is not empty");
+  // This object marks an interrupted export, which the same command continues.
+  const std::string mark = ".incomplete-export";
+  ASSIGN_OR_RETURN(auto present, objects.List(""));
+  const bool was_interrupted = std::erase(present, mark) > 0;
+  if (!present.empty() && !was_interrupted)
+    return Fail(ErrorCode::kInvalidInput, url + " is not empty");
   ASSIGN_OR_RETURN(const TempDirectory scratch, TempDirectory::Make("export"));
   options.output = scratch.path() / "model";
   ASSIGN_OR_RETURN(const int status, RunExportModel(options));
   if (status != 0) return status;
+  RETURN_IF_ERROR(objects.Put("/dev/null", mark));
   RETURN_IF_ERROR(objects.Put(options.output, ""));
+  // The interrupted export may have been of another model, whose other files must not stay.
+  std::erase_if(present, [&](const std::string& name) {
+    std::error_code absent;
+    return std::filesystem::exists(scratch.path() / "model" / name, absent);
+  });
+  present.push_back(mark);
+  RETURN_IF_ERROR(objects.Remove(present));
   return PrintResult("uploaded the model to " + url + "\n");
 }
 
