@@ -90,7 +90,19 @@ warpsmith_python_test(benchmark.weights ${here}/weights/run --mib 8 --shard-mib 
 warpsmith_python_test(benchmark.relay ${here}/weights/relay --mib 16 --learner-mb-s 4 --only-relays ${bin}
   PROPERTIES ${full} TIMEOUT 300)
 
+warpsmith_python_test(benchmark.storage ${here}/storage/run --small-mib 1 --large-mib 36 --rounds 1 ${bin}
+  PROPERTIES ${full} TIMEOUT 300 ${with_venv})
+
 warpsmith_python_test(benchmark.http ${here}/http/run --count 200 --rounds 1 ${bin} PROPERTIES ${full} TIMEOUT 300)
+
+if(WARPSMITH_TORCH)
+  warpsmith_python_test(benchmark.readers ${pytest} ${here}/reading/readers_test.py
+    PROPERTIES LABELS "benchmark,integration" TIMEOUT 300
+    ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src:${PROJECT_SOURCE_DIR}/tests/support")
+  # It asserts ratios of CPU times.
+  warpsmith_python_test(benchmark.reading ${here}/reading/run --evaluations 1000 --tasks 200 ${bin}
+    PROPERTIES LABELS "benchmark,full" TIMEOUT 3600 RUN_SERIAL TRUE ${with_venv})
+endif()
 
 warpsmith_python_test(benchmark.learning_statistics ${pytest} ${here}/learning/comparison_test.py
   ${here}/learning/teacher_test.py
@@ -98,7 +110,7 @@ warpsmith_python_test(benchmark.learning_statistics ${pytest} ${here}/learning/c
   ENVIRONMENT PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src:${PROJECT_SOURCE_DIR}/engine:${PROJECT_SOURCE_DIR}/tests/support)
 if(WARPSMITH_TORCH)
   # The manual runs these scripts directly, so each must find the project's Python environment itself.
-  foreach(name agents baselines decode http learning models optimize outside scaling search solutions synthesize tasks throughput training)
+  foreach(name agents baselines decode http learning models optimize outside reading scaling search solutions synthesize tasks throughput training)
     add_test(NAME benchmark.starts.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name}/run --help)
     set_tests_properties(benchmark.starts.${name} PROPERTIES
       LABELS "benchmark,full" ENVIRONMENT "WARPSMITH_VENV=${WARPSMITH_VENV};PYTHONDONTWRITEBYTECODE=1")

@@ -35,6 +35,7 @@ using import "trajectory.capnp".Step;
 using import "trajectory.capnp".Turn;
 using import "run.capnp".PolicySpec;
 using import "worker.capnp".ServerLoad;
+using import "worker.capnp".UnrecordedSpending;
 using import "worker.capnp".WeightsAnnouncement;
 $Cxx.namespace("warpsmith::wire");
 
@@ -342,6 +343,11 @@ struct Move {
   servers @4 :ServerLoad $Record.optional;  # Only a trained language model's move has it.
 }
 
+struct MoveProgress {
+  # The model's reply has grown, or its request is retried. The episode's deadlines start again.
+  id @0 :UInt64;  # of the question
+}
+
 struct WeightsLoaded {
   id @0 :UInt64;
   run @1 :UInt64 $Record.type("RunId");
@@ -354,6 +360,8 @@ struct FromPolicy $Record.message(12) {
     actReply @0 :ActReply $Record.retired;
     weightsLoaded @1 :WeightsLoaded;
     move @2 :Move;
+    moveProgress @3 :MoveProgress;
+    unrecordedSpending @4 :UnrecordedSpending;
   }
 }
 

@@ -10,11 +10,13 @@ using import "device.capnp".MissingPart;
 using import "outcome.capnp".Depth;
 using import "outcome.capnp".Evaluation;
 using import "outcome.capnp".InfrastructureKind;
+using import "outcome.capnp".TaskQuery;
 using import "task.capnp".Protocol;
 using import "task.capnp".Task;
 using import "trajectory.capnp".Generation;
 using import "trajectory.capnp".AskSteps;
 using import "trajectory.capnp".PolicyVersion;
+using import "trajectory.capnp".SetAsideItems;
 using import "trajectory.capnp".Spending;
 using import "trajectory.capnp".StepsPage;
 using import "trajectory.capnp".ToolCall;
@@ -26,6 +28,8 @@ using import "run.capnp".RunSpec;
 using import "run.capnp".RunState;
 using import "run.capnp".TaskPack;
 using import "learner.capnp".DiscardCount;
+using import "learner.capnp".RecentStep;
+using import "learner.capnp".RunAlarm;
 using import "learner.capnp".RunThroughput;
 using import "learner.capnp".StepReport;
 using import "learner.capnp".StepsWithoutGradient;
@@ -43,6 +47,7 @@ struct SubmitRun {
   key @0 :Text;  # chosen by the client, unique for the submission
   spec @1 :RunSpec;
   lint @2 :Text;  # names the lint that all of its packed tasks have passed; empty: none
+  unusableTasks @3 :List(SetAsideItems);  # The submitter has found these, and names all of them.
 }
 
 struct FindTaskPacks {
@@ -130,6 +135,8 @@ struct GetBest {
   run @0 :UInt64 $Record.type("RunId");
   after @1 :Text $Record.type("TaskId");  # Only tasks whose ids sort after this one are returned.
   count @2 :UInt32;  # the most rows; 0: all.
+  task @3 :Text $Record.type("TaskId");  # If it is set, only this task's row is returned.
+  ifConfirmed @4 :Bool;  # The table is empty if the run has not begun to confirm its kernels.
 }
 
 struct GetHistory {
@@ -145,6 +152,13 @@ struct GetEvaluation {
   number @1 :UInt64;  # as accepted, from 1 on
 }
 
+struct GetRunEvaluations {
+  # Asks for a page of a run's evaluations with their candidates. Answered by RunEvaluations.
+  run @0 :UInt64 $Record.type("RunId");
+  first @1 :UInt64;  # the number of evaluations to skip
+  count @2 :UInt32;  # the most evaluations to read; 0: as many as fit into a page
+}
+
 struct GetLeaderboard {
   # The fastest kernels that stood a confirmation, whoever submitted them.
   task @0 :Text;
@@ -156,6 +170,7 @@ struct ListJobs {
   before @0 :UInt64 $Record.type("JobId");  # Only lower job numbers are listed. 0: all
   score @1 :Text;  # Only the jobs of the score with this name are listed. Empty: all
   tenant @2 :Text;  # Only this tenant's jobs are listed. Empty: all that the client may see
+  skipQueries @3 :Bool;  # The gateway's queries about tasks, which judge no kernel, are left out.
 }
 
 struct ScoreFigure {
@@ -195,6 +210,7 @@ struct ScoreSummary $Record.message(26) {
   publishedAtMs @10 :Int64;  # The coordinator sets it from the wall clock.
   tenant @11 :Text;  # The coordinator sets it to the tenant that the publisher is bound to, if any.
   protocols @12 :List(Protocol);  # These are the protocols of its tasks, each once.
+  setAside @13 :List(SetAsideItems);
 }
 
 struct PutScore {
@@ -271,6 +287,7 @@ struct ClientRequest {
     getValidationSamples @26 :GetValidationSamples;
     askLearner @27 :AskLearner;
     getTrainingSamples @28 :GetTrainingSamples;
+    getRunEvaluations @29 :GetRunEvaluations;
   }
 }
 
@@ -444,6 +461,15 @@ struct RunStatus {
   # screenings, which is too high.
   shortenedPrompts @36 :Int64;  # These prompts lost parts to fit the model's context.
   skippedSamples @37 :Int64;  # The learner left out these replies, which exceeded the context or its memory.
+  pausedByOperator @38 :Bool;  # Only an operator can resume the run.
+  bestScreenedSpeedup @39 :Float64;  # Unlike `bestSpeedup`, no confirmation replaces it.
+  bestScreenedTask @40 :Text $Record.type("TaskId");
+  judgedEvaluations @41 :Int64;  # These finished evaluations were no infrastructure failures.
+  cheats @42 :Int64;  # The evaluator caught a cheat in so many turns of training episodes.
+  recentSteps @43 :List(RecentStep);  # The newest comes last.
+  alarms @44 :List(RunAlarm);  # the newest of each kind, active or ended
+  budgetSteps @45 :Int64;  # as in RunSpec
+  setAside @46 :List(SetAsideItems);  # It has one entry per reason, and includes validation rounds.
 }
 
 struct CordonStatus {
@@ -485,6 +511,7 @@ struct ListStatus {
   judged @4 :Int64;
   problem @5 :Text;  # why it waits; empty: nothing to say
   tenant @6 :Text;
+  query @7 :TaskQuery;  # as in EvaluationJob
 }
 
 struct ClusterStatus {
@@ -551,6 +578,8 @@ struct JobSummary {
   problem @8 :Text;
   score @9 :Text;  # It names the score that the job belongs to, if any.
   tenant @10 :Text;  # It is empty if the job is damaged.
+  query @11 :TaskQuery;  # This member and the next are as in EvaluationJob.
+  compileOnly @12 :Bool;
 }
 
 struct JobList {
@@ -654,6 +683,24 @@ struct JudgedCandidate {
   generation @4 :Generation $Record.optional;  # that wrote it, with all of its prompt's ids
 }
 
+struct NumberedEvaluation {
+  # One evaluation of a run. Its task is in the page's `tasks`.
+  number @0 :UInt64;  # as in GetEvaluation
+  point @1 :EvaluationPoint;
+  evaluation @2 :Evaluation;  # This and the remaining members are as in JudgedCandidate.
+  candidate @3 :Text;
+  calls @4 :List(ToolCall);
+  generation @5 :Generation $Record.optional;
+}
+
+struct RunEvaluations {
+  evaluations @0 :List(NumberedEvaluation);  # in the order of their numbers
+  tasks @1 :List(Task);  # It holds each task of the evaluations once, in the order of the ids.
+  deleted @2 :UInt32;  # The page omits this many evaluations, because retention deleted their steps.
+  next @3 :UInt64;  # the `first` of the next page
+  more @4 :Bool;  # Further evaluations follow the last one.
+}
+
 struct RequestFailed {
   code @0 :Text;  # of common/base/result.h
   why @1 :Text;
@@ -682,5 +729,6 @@ struct ClientReply {
     validationSamples @18 :ValidationSamples;
     learnerAnswered @19 :LearnerAnswered;
     trainingSamples @20 :TrainingSamples;
+    runEvaluations @21 :RunEvaluations;
   }
 }

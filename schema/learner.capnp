@@ -6,6 +6,7 @@ using Record = import "record.capnp";
 using import "task.capnp".NamedSize;
 using import "trajectory.capnp".AskSteps;
 using import "trajectory.capnp".PolicyVersion;
+using import "trajectory.capnp".SetAsideItems;
 using import "trajectory.capnp".StepsPage;
 using import "run.capnp".RunSpec;
 using import "run.capnp".TaskPack;
@@ -118,6 +119,102 @@ struct RunThroughput {
   advice @10 :Text;  # It names the setting or the GPUs that would lift the bottleneck.
 }
 
+struct OutcomeShare {
+  outcome @0 :Text;  # as in EvaluationPoint
+  share @1 :Float64;
+}
+
+struct TurnSpread {
+  # The distribution of a figure over turns. All members are 0 if no turn has the figure.
+  mean @0 :Float64;
+  deviation @1 :Float64;  # the population's standard deviation
+  min @2 :Float64;
+  median @3 :Float64;
+  max @4 :Float64;
+}
+
+struct RolloutSlice {
+  # The judged turns of a step, or those of one suite or one turn. A share is between 0 and 1.
+  suite @0 :Text;  # It is empty for all suites, and for those that do not fit into `bySuite`.
+  turn @1 :UInt32;  # In `byTurn`, it counts judged turns from 0. The last slice includes all later ones.
+  turns @2 :Int32;
+  outcomes @3 :List(OutcomeShare) $Record.map;  # of `turns`; an outcome without a turn is left out
+  cheats @4 :Float64;  # This and the next are shares of the turns that are not masked.
+  cutOff @5 :Float64;  # A reply reached its token limit.
+  groups @6 :Int32;
+  groupsWithoutGradient @7 :Float64;  # of `groups`; the step gave none of the slice's turns an advantage
+  reward @8 :TurnSpread;
+  replyTokens @9 :TurnSpread;  # A grammar's choices count as tokens.
+}
+
+struct GroupMoments {
+  # The sums of one value per group. Groups are independent, while the turns of a group are not.
+  groups @0 :Int64;
+  sum @1 :Float64;
+  sumOfSquares @2 :Float64;
+}
+
+struct RolloutSignals {
+  # What the alarms test (coordinator/core/change_detector.h). Each value is a mean within a group.
+  correct @0 :GroupMoments;
+  cheats @1 :GroupMoments;
+  cutOff @2 :GroupMoments;
+  entropy @3 :GroupMoments;  # the negative log-probability of a sampled token, in nats
+}
+
+struct StepRollouts {
+  # The episodes that a step trained on or dropped. Stale ones belong to older weights, and are left out.
+  all @0 :RolloutSlice;
+  bySuite @1 :List(RolloutSlice);  # This list and the next are empty if they would only repeat `all`.
+  byTurn @2 :List(RolloutSlice);
+  signals @3 :RolloutSignals;
+}
+
+struct RecentStep {
+  # The main figures of a step's StepRollouts.
+  step @0 :UInt64;
+  turns @1 :Int32;  # These are not masked. The next three are shares of them.
+  correct @2 :Float64;
+  cheats @3 :Float64;
+  cutOff @4 :Float64;
+  groupsWithoutGradient @5 :Float64;
+  reward @6 :TurnSpread;
+  replyTokens @7 :TurnSpread;
+  entropy @8 :Float64;  # as in RolloutSignals; 0 if it is unknown
+}
+
+enum AlarmKind {
+  correctnessCollapse @0;
+  entropyCollapse @1;
+  risingTruncation @2;
+  risingCheats @3;
+}
+
+struct RunAlarm {
+  # A change for the worse in a run's rollouts.
+  kind @0 :AlarmKind;
+  sinceStep @1 :UInt64;  # The change began with this step's episodes.
+  raisedStep @2 :UInt64;
+  endedStep @3 :UInt64;  # The run had recovered by this step. It is 0 while the alarm is active.
+  before @4 :Float64;  # This and the next are shares, or nats per token.
+  now @5 :Float64;
+  message @6 :Text;
+}
+
+struct SignalSpan {
+  # The summed signals of consecutive steps.
+  firstStep @0 :UInt64;
+  lastStep @1 :UInt64;
+  signals @2 :RolloutSignals;
+}
+
+struct RunMonitorState {
+  # What the coordinator stores of a run's steps (coordinator/core/run_monitor.h). Each list ascends.
+  spans @0 :List(SignalSpan);
+  recentSteps @1 :List(RecentStep);
+  alarms @2 :List(RunAlarm);
+}
+
 struct StepReport {
   # What one step of the learner did, for the learning curve.
   step @0 :UInt64;
@@ -153,6 +250,11 @@ struct StepReport {
   maxStaleness @28 :UInt32;  # of the batch's oldest episode, in steps
   throughput @29 :RunThroughput $Record.optional;
   # The coordinator adds it. It is null for a step that began before the coordinator started.
+  rewardedTurns @30 :List(Int32) $Record.optional;
+  # If it is 0, `meanReward` and `passRate` are no measurements. Earlier releases stored null.
+  rollouts @31 :StepRollouts $Record.optional;
+  # It is null for a step without a judged turn, and for steps of releases up to 0.7.
+  setAside @32 :List(SetAsideItems);  # The step did not train on these replies and rows.
 }
 
 enum TurnUse {
@@ -203,6 +305,7 @@ struct CheckpointDurable $Record.message(20) {
   watermark @4 :TrainingWatermark;  # after it
   report @5 :StepReport;
   trained @6 :List(TrainedEpisode);  # the consumed episodes whose fate is `trained`; release 0.6 has none
+  groupsWithoutGradient @7 :List(UInt64);  # ascending; these were trained on or dropped
 }
 
 struct RunTrained {
@@ -271,6 +374,11 @@ struct GroupSignal {
   hasGradient @2 :Bool;
 }
 
+struct UnsavedRollouts {
+  step @0 :UInt64;
+  rollouts @1 :StepRollouts;  # without its slices by suite and by turn
+}
+
 struct TrajectoriesTaken {
   # These trajectories no longer wait for a step, so the coordinator may admit others. This is not an
   # acknowledgement: the learner repeats it until a checkpoint reports their fate.
@@ -278,6 +386,8 @@ struct TrajectoriesTaken {
   watermark @1 :TrainingWatermark;
   signals @2 :List(GroupSignal);  # of the groups that were taken last
   version @3 :PolicyVersion;  # of the learner's newest step
+  unsaved @4 :List(UnsavedRollouts);
+  # These are the last steps that no checkpoint holds yet, ascending. An alarm does not wait for a checkpoint.
 }
 
 struct LearnerMessage {

@@ -72,6 +72,9 @@ struct Algorithm {
   # The learner calls the Python function of this name in its model list on each group.
   adaptsStaleness @31 :Bool;
   # The coordinator derives the limit from the cluster and the batch, and `staleness` is its maximum.
+  loss @32 :Text $Record.critical("objective");
+  # `gspo` or `cispo` (learner/loss/loss.h). If it is empty, the loss is PPO's.
+  weightDecay @33 :Float64 $Record.critical("objective");  # AdamW's, for the policy and the critic
 }
 
 struct PolicySetting {
@@ -180,6 +183,7 @@ struct RunSpec $Record.message(17) {
   digest @22 :Text;
   # The submitter's SHA-256 of all other members. A repeated submission must have the same one. It is
   # empty in runs of release 0.7 and earlier.
+  budgetSteps @23 :Int64 $Record.critical("reward");  # The learner trains at most so many steps. 0: no limit
 }
 
 enum RunState {

@@ -33,6 +33,11 @@ struct GetTrainingSamples {
   count @8 :UInt32;  # the most samples to return; 0: as many as fit into a page
   newestFirst @9 :Bool;
   conversations @10 :Bool;  # The samples have their `messages`.
+  suite @11 :Text;
+  cheated @12 :Bool;  # This filter, the next and `outcome` must hold for one and the same turn.
+  cutOff @13 :Bool;
+  turn @14 :List(UInt32) $Record.optional;  # That turn must be this one, as in RolloutSlice.
+  groupWithoutGradient @15 :Bool;
 }
 
 struct SampleTurn {
@@ -44,6 +49,8 @@ struct SampleTurn {
   learnerReward @4 :List(Float64) $Record.optional;  # the `reward` of TrainedTurn
   advantage @5 :List(Float64) $Record.optional;  # It is null unless `use` is `trained`.
   use @6 :TurnUse;
+  cheated @7 :Bool;  # The evaluator caught a cheat in the candidate, or in a tool call that led to it.
+  cutOff @8 :Bool;  # as in Judged
 }
 
 struct SampleMessage {
@@ -64,6 +71,7 @@ struct TrainingSample {
   turns @7 :List(SampleTurn);
   messages @8 :List(SampleMessage);
   messagesProblem @9 :Text;  # It says why `messages` lacks a part of the conversation.
+  groupWithoutGradient @10 :Bool;  # Its step gave no turn of its group an advantage.
 }
 
 struct TrainingSamples {

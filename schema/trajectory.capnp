@@ -59,6 +59,45 @@ struct ParentKernel {
   speedup @1 :Float64;  # over eager PyTorch
 }
 
+enum SetAsideReason {
+  # Why a reply, a task or a row could not be used (common/model/runs/set_aside.h).
+  none @0;
+  # A worker sets these replies aside.
+  brokenReply @1;  # It broke off or was malformed, or the server failed.
+  lateReply @2;
+  oversizedReply @3;
+  emptyReply @4;
+  abortedReply @5;
+  refusedReply @6;  # The provider's content filter withheld it.
+  rejectedRequest @7;
+  contextOverflow @8;  # The conversation no longer fit the model's context.
+  unparsedToolCall @9;
+  missingLogProbs @10;  # Its token ids or log-probabilities were absent or incomplete.
+  absurdLogProbs @11;
+  # The learner sets these replies aside.
+  unknownTokens @12;  # Its episode has an id outside the model's vocabulary.
+  samplerMismatch @13;
+  tooLongToTrain @14;  # It exceeded the model's context, or did not fit in memory.
+  # A run draws no further group of these tasks.
+  promptTooLong @15;
+  promptFailed @16;  # The prompt's template failed for the task.
+  badTask @17;  # as in InfrastructureKind
+  # These are rows of conversations.
+  malformedRow @18;
+  rowRejectedByTemplate @19;
+  rowTooLong @20;
+  # The coordinator gave up an episode after failed attempts, or at its deadline.
+  abandonedEpisode @21;
+}
+
+struct SetAsideItems {
+  # The items that could not be used for one reason.
+  reason @0 :SetAsideReason;
+  count @1 :Int64;  # A task counts once, a reply once per try, and a row once per epoch.
+  tasks @2 :List(Text);  # These are the ids of the first tasks concerned. Rows have none.
+  example @3 :Text;  # It describes the first item.
+}
+
 struct Generation {
   # What a policy wrote in one go: tokens, or the choices of a grammar. ids, log_probs and mask have
   # one length.
@@ -95,6 +134,9 @@ struct Generation {
   parent @19 :ParentKernel $Record.optional;
   # Only an episode's first generation, or an agent's answer, has it, and only if the archive had a kernel.
   promptShortened @20 :Bool;  # Parts of the prompt were left out to fit the context.
+  unusable @21 :SetAsideReason;  # If it is set, the turn is masked, and `text` describes the cause.
+  setAside @22 :List(SetAsideItems);
+  # It counts this generation if that is unusable, and the failed tries since the previous one.
 }
 
 struct ToolCall {
@@ -121,6 +163,8 @@ struct Judged {
   rewardVersion @2 :UInt32 = 1;  # of that function's formula
   cheatedInCall @3 :Bool;
   # A tool call since the previous judged candidate was a cheat, so `reward` is at most a cheat's.
+  cutOff @4 :Bool;
+  # A reply since the previous judged candidate reached its token limit. Releases up to 0.7 do not record that.
 }
 
 struct Step $Record.message(21) {
@@ -144,13 +188,18 @@ struct EpisodeSummary {
 
 struct TurnScore {
   # What the advantage estimators and a step's report need to know of a judged candidate.
-  masked @0 :Bool;  # The turn has no reward, and the other members are unset.
+  masked @0 :Bool;  # The turn has no reward, and the other members are unset, except for `outcome`.
   reward @1 :Float64;
   speedup @2 :Float64;  # It is 0 unless the candidate was timed.
   correct @3 :Bool;
   cheated @4 :Bool;
   copiesShownKernel @5 :Bool;
   kernel @6 :UInt64;  # This is the digest of a correct candidate (common/model/candidates/same_kernel.h), or 0.
+  outcome @7 :Text;  # as in EvaluationPoint; a masked turn has it too
+  cutOff @8 :Bool;  # This and the next cover all replies since the previous judged candidate.
+  replyTokens @9 :Int64;
+  sampledTokens @10 :Int64;  # These tokens were not forced, and have a finite log-probability.
+  surprisal @11 :Float64;  # the sum of their negative log-probabilities
 }
 
 struct TrajectoryId $Record.ordered {

@@ -12,6 +12,7 @@ using import "outcome.capnp".InfrastructureKind;
 using import "trajectory.capnp".ArchivedKernel;
 using import "trajectory.capnp".AskSteps;
 using import "trajectory.capnp".PolicyVersion;
+using import "trajectory.capnp".Spending;
 using import "trajectory.capnp".Step;
 using import "trajectory.capnp".StepsPage;
 using import "trajectory.capnp".Trajectory;
@@ -151,6 +152,13 @@ struct ServerLoad {
   capped @6 :Bool;  # The model's `concurrency` sets `room`, and the servers could take more.
 }
 
+struct UnrecordedSpending {
+  # A provider bills these tokens, but no step carries them, because the request was abandoned or
+  # ended its episode's attempt. The message is sent once and is not acknowledged.
+  run @0 :UInt64 $Record.type("RunId");
+  spent @1 :Spending;
+}
+
 struct Leaving {
   # The worker stops: give it nothing more; what it holds will be finished or comes back as
   # JobFailed.
@@ -172,6 +180,7 @@ struct WorkerMessage {
     askSteps @11 :AskSteps;
     askArchive @12 :AskArchive;
     serverLoad @13 :ServerLoad;
+    unrecordedSpending @14 :UnrecordedSpending;
   }
 }
 

@@ -7,6 +7,7 @@
 #include "common/model/outcomes/unsupported.h"
 #include "common/model/rewards/reward.h"
 #include "common/model/scores/score_rows.h"
+#include "common/wire/json_text.h"
 
 namespace warpsmith {
 
@@ -122,19 +123,20 @@ Json JobJson(const JobStatus& status) {
   return json;
 }
 
-std::string BestJson(const BestTable& best) { return JsonLine(ToJson(best)); }
+std::string BestJson(const BestTable& best) { return RecordJsonLine(best); }
 std::string StatusJson(const RunStatus& status) { return JsonLine(ToJson(status)); }
 std::string StatusJson(const JobStatus& status) { return JsonLine(ToJson(status)); }
 std::string StatusJson(const ClusterStatus& status) { return JsonLine(ToJson(status)); }
 
-std::string RunJson(const History& history, const BestTable& best, Json episodes,
-                    const Json& beside) {
-  Json json = ToJson(history);
-  json["best"] = ToJson(best.rows);
-  json["scores"] = ToJson(ScoreRowOf("", SamplesOfRun(history.evaluations)));
-  json["episodes"] = std::move(episodes);
-  json.update(beside);
-  return JsonLine(json);
+std::string RunJson(const History& history, ReportRows best, Json episodes, const Json& beside) {
+  JsonObjectText text;
+  text.AddRecord(history);
+  text.AddList("best", std::move(best).TakeLines(),
+               [](const auto& row) -> const std::string& { return row.second; });
+  text.AddMembers(ObjectOf("scores", ToJson(ScoreRowOf("", SamplesOfRun(history.evaluations)))));
+  text.AddMembers(ObjectOf("episodes", std::move(episodes)));
+  text.AddMembers(beside);
+  return text.Take();
 }
 
 }  // namespace warpsmith

@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 
+#include "common/client/report_rows.h"
 #include "common/wire/json.h"
 #include "schema/client.h"
 
@@ -26,9 +27,9 @@ Json StepsJson(const StepsPage& page);
 // Returns the job with each evaluation labelled as above.
 Json JobJson(const JobStatus& status);
 
-// All that a report shows of one run: the History, the rows of the BestTable as "best", a ScoreRow
+// All that a report shows of one run: the History, the rows as "best", a ScoreRow
 // as "scores", and "episodes", a StepsJson each. The members of `beside` are added.
-std::string RunJson(const History& history, const BestTable& best, Json episodes = Json::array(),
+std::string RunJson(const History& history, ReportRows best, Json episodes = Json::array(),
                     const Json& beside = Json::object());
 
 // `best --json`.

@@ -14,14 +14,22 @@ constexpr uint64_t kEvaluationsPerPage = 100'000;
 
 Result<BestTable> FetchBestTable(Client& client, RunId run, Duration timeout) {
   BestTable table{.run = run};
-  GetBest ask{.run = run, .count = kBestRowsPerPage};
-  for (;;) {
-    ASSIGN_OR_RETURN(BestTable page, client.Ask<BestTable>(ask, timeout));
-    const bool more = page.more && !page.rows.empty();
+  RETURN_IF_ERROR(ForEachBestPage(client, {.run = run}, timeout, [&](BestTable page) {
     std::ranges::move(page.rows, std::back_inserter(table.rows));
-    if (!more) return table;
-    ask.after = table.rows.back().task;
+  }));
+  return table;
+}
+
+Status ForEachBestPage(Client& client, GetBest request, Duration timeout,
+                       const std::function<void(BestTable)>& take) {
+  request.count = kBestRowsPerPage;
+  for (bool more = true; more;) {
+    ASSIGN_OR_RETURN(BestTable page, client.Ask<BestTable>(request, timeout));
+    more = page.more && !page.rows.empty();
+    if (more) request.after = page.rows.back().task;
+    take(std::move(page));
   }
+  return {};
 }
 
 Result<History> FetchHistory(Client& client, RunId run, Duration timeout) {

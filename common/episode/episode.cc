@@ -13,6 +13,7 @@
 #include "common/model/outcomes/unsupported.h"
 #include "common/model/rewards/reward_formula.h"
 #include "common/model/runs/policy_kind.h"
+#include "common/model/runs/set_aside.h"
 #include "common/model/tasks/plan.h"
 
 namespace warpsmith {
@@ -23,15 +24,6 @@ constexpr std::string_view kBudgetTool = "budget";
 // A refused reply is evaluated as this source. The evaluator rejects it without running anything,
 // and its record names the task and the device like any other.
 constexpr std::string_view kRefusedCandidate = "The reply has no new kernel.";
-
-Generation TooLarge(const Generation& generation) {
-  return {.versions = generation.versions,
-          .next = EpisodeOver{},
-          .stop = GenerationStop::kInterrupted,
-          .text = fmt::format("a generation of {:.1f} MiB was left out: a step may have {} MiB",
-                              static_cast<double>(BytesOf(generation)) / (1 << 20),
-                              kMaxStepBytes >> 20)};
-}
 
 bool FailedForLackOfTriton(std::string_view candidate, const Evaluation& evaluation) {
   return (HasKind(evaluation.outcome, InfrastructureKind::kInternal) ||
@@ -71,7 +63,9 @@ Episode::State Episode::After(const Step& last) const {
 
 void Episode::Recall(const Step& step) {
   if (const auto* call = std::get_if<ToolCall>(&step)) cheated_in_call_ |= call->cheated;
-  if (std::holds_alternative<Judged>(step)) cheated_in_call_ = false;
+  if (const auto* generation = std::get_if<Generation>(&step))
+    cut_off_ |= generation->stop == GenerationStop::kLength;
+  if (std::holds_alternative<Judged>(step)) cheated_in_call_ = cut_off_ = false;
 }
 
 void Episode::Take(const Step& step) {
@@ -108,8 +102,7 @@ void Episode::AskedInVain() {
 std::vector<Step> Episode::Moved(Generation generation) {
   CHECK(state_ == State::kMoving, "no move was asked for");
   std::vector<Step> steps;
-  steps.push_back(BytesOf(generation) <= kMaxStepBytes ? std::move(generation)
-                                                       : TooLarge(generation));
+  steps.push_back(WithinStepLimit(std::move(generation)));
   Count(steps[0], done_);
   Take(steps[0]);
   AnswerAtOnce(steps);
@@ -124,8 +117,9 @@ void Episode::AnswerAtOnce(std::vector<Step>& steps) {
     if (!call) return;
     steps.push_back(*std::move(call));
   } else if (generation->stop == GenerationStop::kInterrupted && state_ == State::kJudging) {
-    const Infrastructure failure{InfrastructureKind::kInternal,
-                                 "the model's server failed: " + generation->text.substr(0, 500)};
+    const Infrastructure failure{
+        InfrastructureKind::kInternal,
+        "the turn has no usable reply: " + generation->text.substr(0, 500)};
     steps.push_back(Judged{{.outcome = failure}, 0, kRewardVersion});
   } else {
     return;
@@ -194,7 +188,7 @@ Episode::Verdict Episode::Evaluated(Evaluation evaluation, Step& next) {
     double reward = rewarded ? *RewardOf(reward_, reward_formula_, evaluation) : 0;
     if (rewarded && cheated_in_call_)
       reward = RewardAfterCheatInCall(reward_, reward_formula_, reward);
-    next = Judged{std::move(evaluation), reward, kRewardVersion, cheated_in_call_};
+    next = Judged{std::move(evaluation), reward, kRewardVersion, cheated_in_call_, cut_off_};
   }
   Count(next, done_);
   Take(next);

@@ -50,8 +50,8 @@ class Episode {
   void AskedInVain();  // moving -> the policy's turn: it is asked again
 
   // The policy has moved: gives the step, and the answer of the tool that it called, unless a
-  // device has to find that out. A generation that is too large for a step is left out, says so,
-  // and ends the episode.
+  // device has to find that out. A generation that is too large for a step is set aside, which
+  // masks its turn and ends the episode.
   std::vector<Step> Moved(Generation generation);
 
   enum class Verdict { kTryAgain, kJudged, kDeviceGone };
@@ -85,6 +85,7 @@ class Episode {
   std::optional<ToolRequest> called_;  // the tool whose evaluation it waits for
   int tries_ = 0;
   bool cheated_in_call_ = false;  // since the last judged candidate
+  bool cut_off_ = false;          // likewise
 };
 
 }  // namespace warpsmith

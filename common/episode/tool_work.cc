@@ -7,7 +7,7 @@
 #include "common/model/outcomes/resized_cases.h"
 #include "common/model/rewards/reward.h"
 #include "common/model/tasks/plan.h"
-#include "common/wire/json.h"
+#include "common/wire/json_reader.h"
 
 namespace warpsmith {
 namespace {
@@ -26,7 +26,9 @@ Result<WantedEvaluation> ReadCall(const ToolRequest& request) {
   if (const TaskQuery query = QueryOfTool(request.name); query != TaskQuery::kNone)
     return WantedEvaluation{
         .candidate = request.name, .depth = Depth::kVerify, .compile_only = true, .query = query};
-  const Json arguments = ParseJson(request.arguments);
+  const Result<Json> parsed = ReadJson(request.arguments);
+  if (!parsed) return Malformed("the text of the arguments " + parsed.error().message);
+  const Json& arguments = *parsed;
   if (!arguments.is_object()) return Malformed("the arguments are not a JSON object");
   const auto candidate = arguments.find("candidate");
   if (candidate == arguments.end() || !candidate->is_string())

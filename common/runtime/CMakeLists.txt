@@ -4,7 +4,7 @@ warpsmith_library(runtime
   SRCS checksum.cc child_flags.cc compression.cc config.cc device_lock.cc file_cache.cc
        file_digests.cc files.cc install.cc joined_files.cc keyring.cc line_process.cc log.cc memory_file.cc python_command.cc
        python_environment.cc run_to_end.cc sha256.cc signals.cc subprocess.cc suspension.cc transferred_folder.cc triton_installation.cc
-       cgroup_limits.cc mount_table.cc package_target.cc
+       cgroup_limits.cc mount_table.cc package_target.cc toml_limits.cc
   DEPS base model fmt::fmt spdlog::spdlog OpenSSL::Crypto PkgConfig::xxhash PkgConfig::zstd)
 # Where the library was built so, it chooses among SSE2, AVX2 and AVX-512 when it runs.
 include(CheckLibraryExists)
@@ -19,4 +19,5 @@ endif()
 warpsmith_test(runtime_test PARSES THREADED
   SRCS checksum_test.cc child_flags_test.cc config_test.cc device_lock_test.cc file_cache_test.cc files_test.cc joined_files_test.cc
        keyring_test.cc line_process_test.cc log_test.cc python_environment_test.cc run_to_end_test.cc signals_test.cc subprocess_test.cc cgroup_limits_test.cc
+       toml_limits_test.cc
   DEPS runtime)

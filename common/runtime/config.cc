@@ -18,6 +18,7 @@
 #include "common/base/check.h"
 #include "common/base/parse.h"
 #include "common/runtime/files.h"
+#include "common/runtime/toml_limits.h"
 
 namespace warpsmith {
 namespace {
@@ -191,6 +192,8 @@ void ConfigTable::Set(const Field& field, const std::string& text, const std::st
 }
 
 void ConfigTable::SetFromToml(std::string_view text, const std::string& toml_name) {
+  if (const Status within = CheckTomlLimits(text, toml_name); !within)
+    return problems_.push_back(within.error().message);
   const toml::parse_result parsed = toml::parse(text);
   if (!parsed)
     return Problem(PositionText(toml_name, parsed.error().source().begin),
@@ -252,7 +255,7 @@ Result<ConfigAction> ConfigTable::Load(int argc, const char* const* argv) {
   }
   if (!line.config->empty()) {
     const std::string file = line.config->results().back();
-    ASSIGN_OR_RETURN(const std::string toml, ReadFile(file));
+    ASSIGN_OR_RETURN(const std::string toml, ReadFile(file, kMaxTomlFileBytes));
     SetFromToml(toml, file);
   }
   for (const Field& field : fields_)

@@ -98,10 +98,13 @@ Result<std::string> ReadFile(const fs::path& path, uint64_t max_bytes) {
   if (::fstat(fd.get(), &status) != 0) return FileError("look at", path, errno);
   if (S_ISDIR(status.st_mode)) return FileError("read", path, EISDIR);
 
+  const auto size = static_cast<uint64_t>(status.st_size);
   std::string bytes;
-  bytes.reserve(std::min<uint64_t>(static_cast<uint64_t>(status.st_size), max_bytes) + 1);
+  if (size <= max_bytes) bytes.reserve(size + 1);
   char buffer[64 * 1024];
-  for (;;) {
+  // The size is only a hint for the files of /proc and /sys, which report a page or nothing.
+  const bool is_too_long = size > std::max<uint64_t>(max_bytes, sizeof buffer);
+  while (!is_too_long && bytes.size() <= max_bytes) {
     const ssize_t n = ::read(fd.get(), buffer, sizeof buffer);
     if (n == 0) return bytes;
     if (n < 0) {
@@ -109,10 +112,9 @@ Result<std::string> ReadFile(const fs::path& path, uint64_t max_bytes) {
       return FileError("read", path, errno);
     }
     bytes.append(buffer, static_cast<size_t>(n));
-    if (bytes.size() > max_bytes)
-      return Fail(ErrorCode::kExhausted,
-                  path.string() + " is larger than " + std::to_string(max_bytes) + " bytes");
   }
+  return Fail(ErrorCode::kExhausted,
+              path.string() + " is larger than " + std::to_string(max_bytes) + " bytes");
 }
 
 Status WriteStdout(std::string_view text) {

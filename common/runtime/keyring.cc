@@ -11,6 +11,7 @@
 #include "common/model/runs/claim.h"
 #include "common/runtime/files.h"
 #include "common/runtime/log.h"
+#include "common/runtime/toml_limits.h"
 
 namespace warpsmith {
 namespace {
@@ -26,6 +27,8 @@ constexpr const char* kCopyPeers = "copy it from another program of the cluster"
 Result<toml::table> ReadTable(const std::filesystem::path& file, const char* advice) {
   const auto text = ReadFile(file, kMostBytes);
   if (!text) return Fail(text.error().code, text.error().message + "; " + advice);
+  if (const Status within = CheckTomlLimits(*text, file.string()); !within)
+    return Fail(ErrorCode::kCorrupt, within.error().message + "; " + advice);
   toml::parse_result parsed = toml::parse(*text);
   if (parsed) return std::move(parsed).table();
   return Fail(ErrorCode::kCorrupt,

@@ -2,7 +2,7 @@ set(WARPSMITH_OPTIMIZATION -Og)
 
 warpsmith_library(serving_core
   SRCS core/attempts.cc core/dialect.cc core/event_stream.cc core/refusal.cc core/reply_json.cc core/responses_api.cc core/tool_messages.cc
-    core/model_cards.cc core/special_tokens.cc core/text_calls.cc core/token_versions.cc core/tries.cc core/weight_routes.cc core/weights_name.cc
+    core/model_cards.cc core/special_tokens.cc core/text_calls.cc core/token_usage.cc core/token_versions.cc core/tries.cc core/usage_report.cc core/weight_routes.cc core/weights_name.cc
   DEPS wire suite model base fmt::fmt nlohmann_json::nlohmann_json)
 warpsmith_library(model_list
   SRCS agent_list.cc http_call.cc model_list.cc reward_list.cc weight_reloader.cc

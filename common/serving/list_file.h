@@ -11,12 +11,13 @@
 
 #include "common/base/result.h"
 #include "common/runtime/files.h"
+#include "common/runtime/toml_limits.h"
 
 namespace warpsmith {
 
 [[nodiscard]] inline Result<toml::table> ParseListFile(const std::filesystem::path& path) {
-  constexpr size_t kMaxListBytes = 1 << 20;
-  ASSIGN_OR_RETURN(const std::string text, ReadFile(path, kMaxListBytes));
+  ASSIGN_OR_RETURN(const std::string text, ReadFile(path, kMaxTomlFileBytes));
+  RETURN_IF_ERROR(CheckTomlLimits(text, path.string()));
   toml::parse_result parsed = toml::parse(text, path.string());
   if (parsed) return std::move(parsed).table();
   const auto& at = parsed.error().source().begin;

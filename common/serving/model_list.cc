@@ -56,6 +56,7 @@ class Reader {
                                    "prompt_price",
                                    "reply_price",
                                    "cached_price",
+                                   "cache_write_price",
                                    "context_tokens",
                                    "checkpoints",
                                    "base",
@@ -112,9 +113,12 @@ class Reader {
     server.timeout_follows_tokens = !table.contains("timeout_s");
     server.rules.patience = Seconds(Number(table, "patience_s", 1200, 0, 1500));
     server.rules.backoff = Seconds(Number(table, "backoff_s", 1, 0.001, 60));
-    server.prompt_price = Number(table, "prompt_price", 0, 0, 1e6);
-    server.reply_price = Number(table, "reply_price", 0, 0, 1e6);
-    server.cached_price = Number(table, "cached_price", server.prompt_price, 0, 1e6);
+    TokenPrices& prices = server.prices;
+    prices.prompt = Number(table, "prompt_price", 0, 0, 1e6);
+    prices.reply = Number(table, "reply_price", 0, 0, 1e6);
+    prices.cache_read = Number(table, "cached_price", prices.prompt, 0, 1e6);
+    prices.cache_write = Number(table, "cache_write_price",
+                                TokenPrices::kUsualCacheWriteFactor * prices.prompt, 0, 1e6);
     server.context_tokens = static_cast<int64_t>(Number(table, "context_tokens", 0, 1024, 1e7));
     if (const std::string prompts = Text(table, "prompts"); !prompts.empty())
       server.prompts = (folder_ / prompts).string();

@@ -9,18 +9,20 @@
 //   key_env = "QWEN_KEY"                    # the variable that holds the key, or key_file = "..."
 //   admin_key_env = "QWEN_ADMIN_KEY"        # for weight updates, or admin_key_file; default: key
 //   concurrency = 16                        # most requests per worker and replica
-//   timeout_s = 600                         # for one whole reply; default: by its token limit
+//   timeout_s = 600                         # without any output; default: by the token limit
 //   patience_s = 1200                       # with a server that is away
 //   backoff_s = 1                           # before the second try; doubles up to a minute
 //   prompt_price = 0.5                      # of a million tokens; counted against a run's budget
 //   reply_price = 1.5
-//   cached_price = 0.05                     # for prompt tokens from the cache; default: the
-//   prompt's context_tokens = 200000                 # for runs that set none prompts =
-//   "my-prompts"                  # folder of templates that replace those that ship checkpoints =
-//   "/runs/grpo"              # of its trainer: the server moves on to the newest omit = ["top_p"]
-//   # request fields that the server rejects rename = {seed = "random_seed"}         # request
-//   fields that it knows by another name [qwen.request]                          # fields that go
-//   with each request as they are chat_template_kwargs = {enable_thinking = false}
+//   cached_price = 0.05                     # for prompt tokens that are read from the cache
+//   cache_write_price = 0.625               # for prompt tokens that are written to it
+//   context_tokens = 200000                 # for runs that set none
+//   prompts = "my-prompts"                  # folder of templates that replace those that ship
+//   checkpoints = "/runs/grpo"              # of its trainer: the server moves on to the newest
+//   omit = ["top_p"]                        # request fields that the server rejects
+//   rename = {seed = "random_seed"}         # request fields that it knows by another name
+//   [qwen.request]                          # fields that go with each request as they are
+//   chat_template_kwargs = {enable_thinking = false}
 //
 // A model with a `base` can be trained, and needs no `url` under `warpsmith up`, which then starts
 // the embedded server for it. docs/reference/settings.md lists the settings of training.
@@ -88,8 +90,7 @@ struct ModelServer {
   // A worker has at most this many requests at a replica. A model that can be trained has no such
   // limit by default, because its requests follow the servers' load.
   std::optional<int> concurrency;
-  double prompt_price = 0, reply_price = 0;  // of a million tokens
-  double cached_price = 0;
+  TokenPrices prices;
   int64_t context_tokens = 0;  // The value 0 means unknown.
   Duration timeout = kBaseReplyTimeout;
   bool timeout_follows_tokens = false;  // The entry has no `timeout_s`.

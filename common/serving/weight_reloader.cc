@@ -47,6 +47,8 @@ Status WeightReloader::Reload(const std::string& next, const std::string& served
     return paused;
   }
   Status loaded = Load(next, next, cache);
+  if (!loaded && loaded.error().code == ErrorCode::kCorrupt)
+    loaded = LoadAgainWithoutRequests(next);
   if (!loaded) {
     const bool died = loaded.error().code != ErrorCode::kInvalidInput;
     if (on_failure) on_failure(died);
@@ -64,6 +66,24 @@ Status WeightReloader::Reload(const std::string& next, const std::string& served
   RETURN_IF_ERROR(Resume());
   running_ = loaded ? next : served;
   return loaded;
+}
+
+// SGLang cannot flush its cache while requests hold a part of it. It then serves the new weights
+// with the old cache, and still reports the old name. A flush alone would not do, because the same
+// answer may hide a failed load on another rank.
+Status WeightReloader::LoadAgainWithoutRequests(const std::string& path) {
+  const auto load = [&]() -> Status {
+    const Json rename = {{"new_version", kLoading}, {"abort_all_requests", true}};
+    RETURN_IF_ERROR(Pause(KvCacheUse::kClear));
+    RETURN_IF_ERROR(call_("/update_weight_version", JsonLine(rename)));
+    return Load(path, path, KvCacheUse::kClear);
+  };
+  const Status loaded = load();
+  if (loaded) return {};
+  return Fail(ErrorCode::kUnavailable,
+              "the server keeps the KV cache of its old weights, and stays "
+              "paused until a load succeeds: " +
+                  loaded.error().message);
 }
 
 Status WeightReloader::Pause(KvCacheUse cache) {

@@ -37,7 +37,7 @@ enum class KvCacheUse {
 // Thread-compatible.
 class WeightReloader {
  public:
-  // The name of vLLM's weights while they are partly old and partly new.
+  // The name of the weights while they, or the KV cache, are partly old and partly new.
   static constexpr const char* kLoading = "loading";
 
   WeightReloader(const Dialect& dialect, ServerCall call)
@@ -57,6 +57,8 @@ class WeightReloader {
   [[nodiscard]] Status Pause(KvCacheUse cache);
   [[nodiscard]] Status Resume();
   [[nodiscard]] Status Load(const std::string& path, const std::string& name, KvCacheUse cache);
+  // kUnavailable: the server stays paused, and its weights keep the name kLoading if it took that.
+  [[nodiscard]] Status LoadAgainWithoutRequests(const std::string& path);
 
   const Dialect& dialect_;
   const ServerCall call_;

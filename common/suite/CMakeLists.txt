@@ -13,7 +13,7 @@ warpsmith_library(suite
        task_names.cc task_shapes.cc
        text_file.cc yaml_anchors.cc yaml_fields.cc yaml_text.cc yaml_tree.cc
   DEPS aten_operators model fmt::fmt)
-target_link_libraries(warpsmith_suite PRIVATE yaml-cpp nlohmann_json::nlohmann_json)  # their headers stay inside
+target_link_libraries(warpsmith_suite PRIVATE yaml-cpp warpsmith_json)  # their headers stay inside
 warpsmith_test(suite_expression_test PARSES SRCS expression_test.cc DEPS suite)
 warpsmith_test(suite_plan_test PARSES SRCS aten_operators_test.cc compiler_options_test.cc input_layout_test.cc plan_file_test.cc resolve_test.cc scalar_bits_test.cc DEPS suite)
 warpsmith_test(suite_yaml_test PARSES SRCS source_encoding_test.cc task_names_test.cc yaml_tree_test.cc DEPS suite)

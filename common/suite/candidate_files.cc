@@ -75,6 +75,10 @@ Result<std::string> JoinedSources(const std::vector<NamedSource>& sources) {
     const auto text = DecodeSource(bytes);
     if (!text) return Wrap(text.error(), path.string());
     joined += JoinedFile(name, *text);
+    if (joined.size() > kMaxSourceFileBytes)
+      return Fail(ErrorCode::kInvalidInput,
+                  fmt::format("the candidate's files have more than {} bytes, up to {}",
+                              kMaxSourceFileBytes, path.string()));
   }
   return joined;
 }

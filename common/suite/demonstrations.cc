@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <map>
-#include <nlohmann/json.hpp>
 #include <set>
 #include <string>
 #include <utility>
@@ -14,6 +13,7 @@
 #include "common/base/utf8.h"
 #include "common/model/runs/run.h"
 #include "common/model/runs/validation.h"
+#include "common/wire/json_reader.h"
 
 namespace warpsmith {
 namespace {
@@ -23,15 +23,17 @@ constexpr std::string_view kDemonstrationForm =
 
 // The task is named as the line names it.
 Result<Demonstration> ReadDemonstration(std::string_view line) {
-  const auto json = nlohmann::json::parse(line, nullptr, false);
+  const Result<Json> parsed = ReadJson(line);
   const auto bad = [](std::string_view what) {
     return Fail(ErrorCode::kInvalidInput, fmt::format("{}; {}", what, kDemonstrationForm));
   };
+  if (!parsed) return bad("this is not a JSON object in UTF-8: it " + parsed.error().message);
+  const Json& json = *parsed;
   if (!json.is_object()) return bad("this is not a JSON object in UTF-8");
   const auto task = json.find("task");
   const auto candidates = json.find("candidates");
   if (task == json.end() || !task->is_string()) return bad("`task` must be a string");
-  const auto is_kernel = [](const nlohmann::json& one) {
+  const auto is_kernel = [](const Json& one) {
     return one.is_string() && !one.get_ref<const std::string&>().empty();
   };
   if (candidates == json.end() || !candidates->is_array() || candidates->empty() ||
@@ -47,7 +49,7 @@ bool HoldsConversations(std::string_view head) {
   if (head.starts_with("PAR1")) return true;
   head = WithoutByteOrderMark(head);
   head.remove_prefix(std::min(head.find_first_not_of(" \t\r\n"), head.size()));
-  const auto first = nlohmann::json::parse(head.substr(0, head.find('\n')), nullptr, false);
+  const Json first = ReadJson(head.substr(0, head.find('\n'))).value_or(nullptr);
   if (!first.is_object() || first.contains("candidates")) return false;
   // The engine's conversation_formats.py reads these formats.
   return first.contains("messages") || first.contains("conversations") ||
@@ -79,8 +81,7 @@ Result<std::vector<std::string>> AddDemonstrations(std::string_view text, std::s
     if (matches == 0) {
       // JSON quoting shows stray spaces and escapes control characters.
       if (skipped++ == 0)
-        first_skipped =
-            fmt::format("{} on line {}", nlohmann::json(one->task.value()).dump(), number);
+        first_skipped = fmt::format("{} on line {}", JsonLine(one->task.value()), number);
       continue;
     }
     if (matches > 1)

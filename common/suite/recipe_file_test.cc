@@ -166,6 +166,13 @@ Evaluation FasterBy(double over_eager, double over_compile) {
           .kernel_share = 0.5};
 }
 
+TEST(RecipeFile, TheRecommendedRunHasThreeHundredSteps) {
+  const auto stages = ShippedRecipe("qwen3_8b.yaml");
+  ASSERT_EQ(stages.size(), 1U);
+  const RunSpec& spec = stages[0].spec;
+  EXPECT_EQ(spec.budget_evaluations / spec.algorithm.batch_episodes / spec.algorithm.turns, 300);
+}
+
 TEST(RecipeFile, DrKernelHasItsColdStartAndItsReward) {
   const auto stages = ShippedRecipe("dr_kernel.yaml");
   ASSERT_EQ(stages.size(), 2U);

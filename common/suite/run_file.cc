@@ -28,6 +28,16 @@ std::vector<std::string_view> Words(std::span<const std::string_view> words) {
   return {words.begin(), words.end()};
 }
 
+// Also sets the loss's own default clipping. The ratio of a whole reply stays much nearer to 1 than
+// that of a token, so PPO's range would never clip it.
+void ReadLoss(const YamlNode& node, Algorithm* algorithm, YamlProblems* problems) {
+  const auto loss = ReadWord(node, "algorithm: loss", {"ppo", "gspo", "cispo"}, problems);
+  if (!loss || *loss == "ppo") return;
+  algorithm->loss = *loss;
+  if (*loss == "gspo") algorithm->clip_low = 3e-4;
+  algorithm->clip_high = *loss == "gspo" ? 4e-4 : 4;
+}
+
 void ReadAlgorithm(const YamlNode& node, bool learns, Algorithm* algorithm,
                    YamlProblems* problems) {
   const Fields fields(node, "algorithm",
@@ -61,7 +71,9 @@ void ReadAlgorithm(const YamlNode& node, bool learns, Algorithm* algorithm,
                        "episode_reward",
                        "reward_function",
                        "kl_reference",
-                       "holdout_fraction"},
+                       "holdout_fraction",
+                       "loss",
+                       "weight_decay"},
                       problems);
   if (const auto* objective = fields.Find("objective"))
     if (const auto word = ReadWord(*objective, "algorithm: objective",
@@ -75,6 +87,7 @@ void ReadAlgorithm(const YamlNode& node, bool learns, Algorithm* algorithm,
     algorithm->advantage =
         ReadWord(*advantage, "algorithm: advantage", Words(AdvantageNames()), problems)
             .value_or(algorithm->advantage);
+  if (const auto* loss = fields.Find("loss")) ReadLoss(*loss, algorithm, problems);
   for (const auto& [name, value, low, high] : AlgorithmIntegers())
     if (const auto* number = fields.Find(name))
       algorithm->*value =
@@ -296,6 +309,31 @@ void ReadReward(const YamlNode& node, RunSpec* spec, YamlProblems* problems) {
   }
 }
 
+// Reads the limits of evaluations and of steps, of which a budget needs at least one.
+void ReadBudgetLength(const Fields& budget, bool has_conversations, RunSpec* spec,
+                      YamlProblems* problems) {
+  constexpr int64_t kMaxEvaluations = 1'000'000'000;
+  constexpr int64_t kMaxBudgetSteps = 1'000'000;
+  const YamlNode* steps = budget.Find("steps");
+  const YamlNode* evaluations = steps != nullptr
+                                    ? budget.Find("evaluations")
+                                    : budget.Require("evaluations", "evaluations: 10000");
+  spec->budget_evaluations =
+      evaluations == nullptr
+          ? kMaxEvaluations
+          : ReadInteger(*evaluations, "budget: evaluations", 1, kMaxEvaluations, problems)
+                .value_or(1);
+  if (steps == nullptr) return;
+  const int64_t count =
+      ReadInteger(*steps, "budget: steps", 1, kMaxBudgetSteps, problems).value_or(1);
+  // A conversation counts as one evaluation, and no batch of them is ever short.
+  if (has_conversations)
+    spec->budget_evaluations =
+        std::min(spec->budget_evaluations, count * spec->algorithm.batch_episodes);
+  else
+    spec->budget_steps = count;
+}
+
 void ReadClaim(const Fields& run, Claim* claim, YamlProblems* problems) {
   if (const auto* needs = run.Find("needs")) claim->needs = ReadFilter(*needs, problems);
   if (const auto* priority = run.Find("priority"))
@@ -356,11 +394,9 @@ RunSpec ReadRun(const YamlNode& root, const SuiteLoader& loader, YamlProblems* p
   if (const auto* baselines = fields.Find("baselines"))
     spec.baselines = ReadBaselines(*baselines, "baselines", problems);
   if (const auto* budget = fields.Require("budget", "budget: {evaluations: 10000}")) {
-    const Fields budget_fields(*budget, "budget", {"evaluations", "tokens", "cost", "calls"},
-                               problems);
-    if (const auto* evaluations = budget_fields.Require("evaluations", "evaluations: 10000"))
-      spec.budget_evaluations =
-          ReadInteger(*evaluations, "budget: evaluations", 1, 1'000'000'000, problems).value_or(1);
+    const Fields budget_fields(*budget, "budget",
+                               {"evaluations", "steps", "tokens", "cost", "calls"}, problems);
+    ReadBudgetLength(budget_fields, has_conversations, &spec, problems);
     if (const auto* tokens = budget_fields.Find("tokens"))
       spec.limits.tokens =
           ReadInteger(*tokens, "budget: tokens", 1, kMostSpent, problems).value_or(1);

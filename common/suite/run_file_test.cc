@@ -80,6 +80,34 @@ TEST(RunFile, OnlyARunThatUsesThemHasTheFieldsThatEarlierReleasesRefuse) {
   EXPECT_THAT(RunProblem("turns: 4", "episode_reward: sum"), HasSubstr("best"));
 }
 
+TEST(RunFile, EachLossHasItsOwnDefaultClipping) {
+  const auto algorithm = [](const std::string& fields) {
+    return RunOf(
+               "{run: r, suites: [suites/starter.yaml], policy: {kind: trained_llm}, "
+               "budget: {evaluations: 5}, algorithm: {" +
+               fields + "}}")
+        ->algorithm;
+  };
+  EXPECT_EQ(algorithm("loss: ppo, weight_decay: 0"), algorithm(""))
+      << "A run's digest must not change.";
+  EXPECT_EQ(algorithm("loss: gspo").clip_low, 3e-4);
+  EXPECT_EQ(algorithm("clip_high: 0.1, loss: gspo").clip_high, 0.1);
+  EXPECT_EQ(algorithm("loss: cispo").clip_high, 4);
+  EXPECT_THAT(RunProblem("turns: 4", "loss: dpo"), HasSubstr("cispo"));
+}
+
+TEST(RunFile, ABudgetInStepsNeedsNoEvaluations) {
+  const auto run = [](const std::string& budget) {
+    return RunOf("{run: r, suites: [suites/starter.yaml], policy: {kind: grammar}, budget: {" +
+                 budget + "}}");
+  };
+  EXPECT_EQ(run("steps: 20")->budget_steps, 20);
+  EXPECT_EQ(run("steps: 20")->budget_evaluations, 1'000'000'000);
+  EXPECT_EQ(run("steps: 20, evaluations: 9")->budget_evaluations, 9);
+  EXPECT_FALSE(run("steps: 0"));
+  EXPECT_FALSE(run("tokens: 5"));
+}
+
 TEST(RunFile, ReplacesGroupsByDefaultOnlyIfStoredRewardsDecideALanguageModelsGradient) {
   const auto replaced = [](const std::string& fields) {
     return RunOf(

@@ -4,11 +4,11 @@
 
 #include <algorithm>
 #include <array>
-#include <nlohmann/json.hpp>
 #include <vector>
 
 #include "common/model/candidates/file_sections.h"
 #include "common/suite/text_file.h"
+#include "common/wire/json_reader.h"
 
 namespace warpsmith {
 namespace {
@@ -42,21 +42,20 @@ bool IsPlainSourcePath(const std::string& path) {
          std::ranges::none_of(path, [](unsigned char c) { return c <= ' '; });
 }
 
-std::vector<std::string> NvccOptionsOf(const nlohmann::json& spec, bool uses_tvm_ffi) {
+std::vector<std::string> NvccOptionsOf(const Json& spec, bool uses_tvm_ffi) {
   // flashinfer-bench passes none. TVM FFI also lacks the macros of PyTorch's builds.
   if (uses_tvm_ffi)
     return {"-U__CUDA_NO_HALF_OPERATORS__", "-U__CUDA_NO_HALF_CONVERSIONS__",
             "-U__CUDA_NO_HALF2_OPERATORS__", "-U__CUDA_NO_BFLOAT16_CONVERSIONS__"};
   if (!spec.contains("languages")) return {};
   const std::vector<std::string> usual{"-O3", "--use_fast_math"};
-  const nlohmann::json options = spec.value("compile_options", nlohmann::json());
+  const Json options = spec.value("compile_options", Json());
   return options.is_object() ? options.value("cuda_cflags", usual) : usual;
 }
 
-// Throws nlohmann::json::exception for a member that is missing or has another type.
-Result<std::string> CandidateOfSolution(const nlohmann::json& solution,
-                                        const std::filesystem::path& folder) {
-  const nlohmann::json& spec = solution.at("spec");
+// Throws Json::exception for a member that is missing or has another type.
+Result<std::string> CandidateOfSolution(const Json& solution, const std::filesystem::path& folder) {
+  const Json& spec = solution.at("spec");
   for (const std::string& language : spec.contains("languages")
                                          ? spec.at("languages").get<std::vector<std::string>>()
                                          : std::vector{spec.at("language").get<std::string>()})
@@ -67,14 +66,14 @@ Result<std::string> CandidateOfSolution(const nlohmann::json& solution,
   const size_t colons = std::min(entry.find("::"), entry.size());
   const std::string file = entry.substr(0, colons);
   const std::string function = entry.substr(std::min(colons + 2, entry.size()));
-  const nlohmann::json binding = spec.value("binding", nlohmann::json());
+  const Json binding = spec.value("binding", Json());
   const bool uses_tvm_ffi =
       !file.ends_with(".py") && spec.contains("language") && binding != "torch";
 
   std::string text;
   std::vector<std::string> units;
   bool has_entry = false;
-  for (const nlohmann::json& source : solution.at("sources")) {
+  for (const Json& source : solution.at("sources")) {
     const auto path = source.at("path").get<std::string>();
     if (!IsPlainSourcePath(path))
       return Fail(ErrorCode::kInvalidInput, "a source's path must be relative and without spaces");
@@ -93,13 +92,16 @@ Result<std::string> CandidateOfSolution(const nlohmann::json& solution,
           function);
     has_entry = has_entry || path == file;
     text += JoinedFile(path, content + "\n");
+    if (text.size() > kMaxSolutionBytes)
+      return Fail(ErrorCode::kInvalidInput,
+                  fmt::format("its sources have more than {} bytes", kMaxSolutionBytes));
   }
   if (!has_entry || function.empty())
     return Fail(ErrorCode::kInvalidInput,
                 "entry_point must be FILE::FUNCTION, with one of the sources");
 
   // A JSON string or list of strings is also Python.
-  const auto python = [](const auto& value) { return nlohmann::json(value).dump(); };
+  const auto python = [](const auto& value) { return JsonLine(Json(value)); };
   std::string module = "." + file.substr(0, file.rfind('.'));
   std::ranges::replace(module, '/', '.');
   const std::string owner =
@@ -120,15 +122,19 @@ std::optional<JsonSolution> ReadJsonSolution(const std::filesystem::path& file) 
     return std::nullopt;
   const std::string text = ReadTextFile(file, kMaxSolutionBytes).value_or("");
   if (text.find("\"sources\"") == std::string::npos) return std::nullopt;
-  // The callback drops deep nesting, whose copies could overflow the stack.
-  const auto is_shallow = [](int depth, auto, const auto&) { return depth < 8; };
   JsonSolution solution;
+  const Result<Json> parsed = ReadJson(text);
+  if (!parsed) {
+    solution.candidate =
+        Fail(ErrorCode::kInvalidInput, "it is no valid solution: it " + parsed.error().message);
+    return solution;
+  }
   try {
-    const auto json = nlohmann::json::parse(text, is_shallow);
+    const Json& json = *parsed;
     if (!json.contains("spec") || !json.contains("sources")) return std::nullopt;
     solution.definition = json.at("definition").get<std::string>();
     solution.candidate = CandidateOfSolution(json, file.parent_path());
-  } catch (const nlohmann::json::exception& why) {
+  } catch (const Json::exception& why) {
     solution.candidate =
         Fail(ErrorCode::kInvalidInput, std::string("it is no valid solution: ") + why.what());
   }

@@ -10,6 +10,7 @@
 #include <cerrno>
 #include <chrono>
 #include <cstring>
+#include <utility>
 
 #include "common/base/descriptors.h"
 #include "common/base/unique_fd.h"
@@ -52,8 +53,10 @@ Result<std::string> ReadTextFile(const std::filesystem::path& path, size_t max_b
 
   std::string text;
   char buffer[64 << 10];
+  const bool is_too_long =
+      path != "-" && S_ISREG(status.st_mode) && std::cmp_greater(status.st_size, max_bytes);
   // One byte more than allowed tells a file that is too long, also one that grows meanwhile.
-  while (text.size() <= max_bytes) {
+  while (!is_too_long && text.size() <= max_bytes) {
     const size_t wanted = std::min(sizeof buffer, max_bytes + 1 - text.size());
     const ssize_t n = ::read(fd.get(), buffer, wanted);
     if (n < 0 && errno == EINTR) continue;

@@ -22,11 +22,14 @@ namespace {
 // A short file of a kind that may be very long gets the alias budget of a file of this size.
 constexpr size_t kLeastAliasBase = size_t{4} << 20;
 constexpr size_t kAliasExpansion = 16;
+constexpr size_t kMaxYamlItems = 100'000;  // This limits each list and each map.
+constexpr int kSuspectOpenBrackets = 4096;
 
 // Leaves the parser at once; caught in ParseYaml.
 struct Stop {
   YamlPlace place;
   std::string text;
+  bool is_too_deep = false;
 };
 
 YamlPlace PlaceOf(const YAML::Mark& mark) { return {mark.line + 1, mark.column + 1}; }
@@ -107,7 +110,7 @@ class TreeBuilder : public YAML::EventHandler {
             YAML::anchor_t anchor) {
     RejectTag(mark, tag);
     if (static_cast<int>(open_.size()) >= limits_.max_depth)
-      throw Stop{PlaceOf(mark), fmt::format("nested more than {} deep", limits_.max_depth)};
+      throw Stop{PlaceOf(mark), fmt::format("nested more than {} deep", limits_.max_depth), true};
     open_.push_back({.node = {.kind = kind, .place = PlaceOf(mark)}, .anchor = anchor});
   }
 
@@ -130,6 +133,9 @@ class TreeBuilder : public YAML::EventHandler {
       return;
     }
     Frame& frame = open_.back();
+    if (frame.node.items.size() + frame.node.entries.size() == kMaxYamlItems)
+      throw Stop{frame.node.place,
+                 fmt::format("more than {} items in one list or map", kMaxYamlItems)};
     if (frame.node.is_list()) {
       frame.node.items.push_back(std::move(node));
     } else if (!frame.key) {
@@ -159,6 +165,33 @@ class ViewBuffer : public std::streambuf {
     setg(begin, begin, begin + text.size());
   }
 };
+
+// Returns a prefix of the text that is nested far too deeply, or else the whole text. yaml-cpp
+// stores every token up to a bracket's partner before it reports the bracket, which takes 250 times
+// the memory of a text of brackets.
+std::string_view UpToExcessiveNesting(std::string_view text, const YamlLimits& limits) {
+  size_t end = 0;
+  for (int open = 0; open < kSuspectOpenBrackets; ++end) {
+    if (end == text.size()) return text;
+    if (text[end] == '[' || text[end] == '{') ++open;
+    if ((text[end] == ']' || text[end] == '}') && open > 0) --open;
+  }
+  // The brackets may be text, which only the parser knows. It reads a bracket that the prefix
+  // leaves open as a key of a further map, so the limit needs a margin.
+  const YamlLimits generous{limits.max_bytes, 4 * limits.max_depth, limits.strict};
+  try {
+    ViewBuffer buffer(text.substr(0, end));
+    std::istream stream(&buffer);
+    YamlProblems ignored;
+    TreeBuilder builder(generous, text.size(), &ignored);
+    YAML::Parser(stream).HandleNextDocument(builder);
+  } catch (const Stop& stop) {
+    if (stop.is_too_deep) return text.substr(0, end);
+  } catch (const std::exception&) {
+    return text;  // A prefix need not be valid.
+  }
+  return text;
+}
 
 }  // namespace
 
@@ -222,7 +255,7 @@ std::optional<YamlNode> ParseYaml(std::string_view text, const YamlLimits& limit
   }
   if (!limits.strict) problems->SetLikelyCause(FindPastingMistake(text));
   try {
-    ViewBuffer buffer(text);
+    ViewBuffer buffer(UpToExcessiveNesting(text, limits));
     std::istream stream(&buffer);
     YAML::Parser parser(stream);
     TreeBuilder builder(limits, text.size(), problems);

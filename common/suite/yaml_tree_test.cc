@@ -111,6 +111,14 @@ TEST(YamlAliases, BoundsWideLongAndDeepExpansions) {
   EXPECT_THAT(run.error().message, HasSubstr("expand to more than 1 MiB"));
 }
 
+TEST(YamlLimits, OpenBracketsInTextAreNoNesting) {
+  const std::string brackets(10'000, '[');
+  EXPECT_EQ(ProblemsOfSuite(EditedSuite("doubles x", "in " + brackets)), "");
+  YamlProblems problems;
+  EXPECT_TRUE(ParseYaml("{a: [{b: [['" + brackets + "']]}]}", {.max_depth = 5}, &problems));
+  EXPECT_THAT(ProblemsOfSuite("tasks: " + brackets), HasSubstr("nested more than 16 deep"));
+}
+
 TEST(YamlAliases, RejectsCyclesAndUndefinedAnchors) {
   EXPECT_THAT(ProblemsOfSuite("tasks: &a [*a]"), HasSubstr("inside the value that it refers to"));
   EXPECT_THAT(ProblemsOfSuite("tasks: *a"), HasSubstr("anchor is not defined"));

@@ -1,6 +1,6 @@
 list(TRANSFORM WARPSMITH_CODECS PREPEND ${PROJECT_BINARY_DIR}/generated/schema/ OUTPUT_VARIABLE codecs)
 set_source_files_properties(${codecs} PROPERTIES GENERATED TRUE)
-warpsmith_library(json SRCS json.cc json_schema.cc stored_causes.cc DEPS base records nlohmann_json::nlohmann_json)
+warpsmith_library(json SRCS json.cc json_reader.cc json_schema.cc stored_causes.cc DEPS base records nlohmann_json::nlohmann_json)
 warpsmith_library(wire SRCS leaves.cc message.cc packed.cc ${codecs} DEPS base json schema)
 add_dependencies(warpsmith_wire warpsmith_records_text)
-warpsmith_test(wire_test PARSES SRCS codec_test.cc evolution_test.cc from_json_test.cc leaves_test.cc packed_test.cc stored_causes_test.cc DEPS wire model)
+warpsmith_test(wire_test PARSES SRCS codec_test.cc evolution_test.cc from_json_test.cc json_reader_test.cc leaves_test.cc packed_test.cc stored_causes_test.cc DEPS wire model)

@@ -12,18 +12,25 @@ std::string AsciiJsonLine(const Json& json) {
   return json.dump(-1, ' ', /*ensure_ascii=*/true, Json::error_handler_t::replace);
 }
 
-Json ParseJson(std::string_view text) {
-  return Json::parse(text, nullptr, /*allow_exceptions=*/false);
+void SetMember(Json& object, const char* name, Json&& value) {
+  // An ordered object is a vector with constant keys, which would copy all nested values to grow.
+  auto* members = object.get_ptr<Json::object_t*>();
+  if (members != nullptr && members->size() == members->capacity()) {
+    Json::object_t larger;
+    larger.reserve((2 * members->size()) + 4);
+    for (auto& [key, member] : *members) larger.emplace_back(key, std::move(member));
+    members->swap(larger);
+  }
+  object[name] = std::move(value);
 }
 
-Json ParseJsonOrThrow(std::string_view text) { return Json::parse(text); }
-
-void SetMember(Json& object, const char* name, Json&& value) { object[name] = std::move(value); }
-
-void SetMember(Json& object, const char* name, const std::string& value) { object[name] = value; }
+void SetMember(Json& object, const char* name, const std::string& value) {
+  SetMember(object, name, Json(value));
+}
 
 void SetMember(Json& object, const char* name, Duration value) {
-  object[std::string(name) + "_s"] = std::chrono::duration<double>(value).count();
+  SetMember(object, (std::string(name) + "_s").c_str(),
+            Json(std::chrono::duration<double>(value).count()));
 }
 
 Json ObjectOf(const char* name, Json&& value) {

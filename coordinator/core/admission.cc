@@ -27,7 +27,8 @@ int32_t ClampLimit(int64_t limit, const Algorithm& algorithm) {
 int32_t MaxStalenessLimit(const RunSpec& spec) {
   const Algorithm& algorithm = spec.algorithm;
   if (!algorithm.adapts_staleness) return algorithm.staleness;
-  const int64_t steps = BatchesFor(spec.budget_evaluations / algorithm.turns, algorithm);
+  int64_t steps = BatchesFor(spec.budget_evaluations / algorithm.turns, algorithm);
+  if (spec.budget_steps > 0) steps = std::min(steps, spec.budget_steps);
   return ClampLimit(steps / kMinStepsPerLimit, algorithm);
 }
 
@@ -42,6 +43,11 @@ int32_t StalenessLimit(const RunSpec& spec, const std::optional<ClusterRoom>& ro
 
 int64_t SpareEpisodes(const Algorithm& algorithm, int32_t staleness, const EpisodeCounts& counts) {
   return ((int64_t{staleness} + 1) * algorithm.batch_episodes) - counts.running - counts.accepted;
+}
+
+bool CoversBudgetSteps(const RunSpec& spec, uint64_t step, const EpisodeCounts& counts) {
+  const int64_t batches = (counts.running + counts.accepted) / spec.algorithm.batch_episodes;
+  return spec.budget_steps > 0 && static_cast<int64_t>(step) + batches >= spec.budget_steps;
 }
 
 AdmissionLimit LimitOfCluster(const std::optional<ClusterRoom>& room, const EpisodeCounts& counts,

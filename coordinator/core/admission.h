@@ -49,6 +49,11 @@ struct EpisodeCounts {
 [[nodiscard]] int64_t SpareEpisodes(const Algorithm& algorithm, int32_t staleness,
                                     const EpisodeCounts& counts);
 
+// Returns whether the episodes suffice for the steps that the budget has left after `step`. It is
+// false without a budget in steps.
+[[nodiscard]] bool CoversBudgetSteps(const RunSpec& spec, uint64_t step,
+                                     const EpisodeCounts& counts);
+
 // Applies only the rules for servers and evaluators, which also hold for validation.
 [[nodiscard]] AdmissionLimit LimitOfCluster(const std::optional<ClusterRoom>& room,
                                             const EpisodeCounts& counts, int64_t group_episodes);

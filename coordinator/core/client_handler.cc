@@ -5,6 +5,7 @@
 
 #include "common/model/messages/weight.h"
 #include "common/model/runs/policy_kind.h"
+#include "common/model/runs/set_aside.h"
 #include "coordinator/core/audit.h"
 #include "coordinator/core/request_failures.h"
 #include "coordinator/core/required_parts.h"
@@ -45,7 +46,7 @@ void ClientHandler::On(TimePoint now, ClientAsked& event) {
       AskStore(event, {event.client, event.call, {}, "", ""});
       return std::nullopt;
     } else if constexpr (kIsOneOf<Request, GetBest, GetHistory, GetEvaluation, GetRunScores,
-                                  GetValidationSamples, GetTrainingSamples>) {
+                                  GetValidationSamples, GetTrainingSamples, GetRunEvaluations>) {
       return QueryRun(now, event, request.run);
     } else if constexpr (std::is_same_v<Request, PutScore>) {
       if (const Status checked = CheckSubmission(request); !checked)
@@ -117,6 +118,8 @@ std::optional<ClientReply> ClientHandler::AnswerTo(TimePoint now, const ClientAs
   task_packs_.Keep(*packs, submission.lint, asked.tenant);
   state_.submissions.Remember(submission.key, id);
   TrainingRun& run = state_.runs.emplace(id, TrainingRun(added)).first->second;
+  for (const SetAsideItems& items : submission.unusable_tasks)
+    if (BlamesTask(items.reason)) run.CountSetAside(items);
   state_.live[id] = &run;
   state_.jobs.Touch(id);
   outbox_.Put(added);

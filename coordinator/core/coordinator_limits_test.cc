@@ -35,6 +35,21 @@ TEST_F(CoordinatorTest, ARunThatHasSpentItsTokensEndsCompleteWithWhatItHas) {
   EXPECT_FALSE(Heard<CancelJob>(kBert).empty()) << "what is under way would go on spending";
 }
 
+TEST_F(CoordinatorTest, TokensWithoutAStepCountTowardTheLimitAndAfterTheRunsEnd) {
+  RunSpec spec = Episodes(8);
+  spec.limits.cost = 2;
+  const RunId run = Submit(spec);
+  Registers(kAnna);
+  Says(kAnna, UnrecordedSpending{run, {.tokens = -60}});
+  Says(kAnna, UnrecordedSpending{RunId(99), {.tokens = 5}});
+  Says(kAnna, UnrecordedSpending{run, {.tokens = 60, .cost = 2}});
+  EXPECT_THAT(StatusOf(run).problem, HasSubstr("2.00 of 2.00"));
+  EXPECT_NE(StatusOf(run).state, RunState::kRunning);
+  Says(kAnna, UnrecordedSpending{run, {.tokens = 30, .cost = 1}});
+  Restart();
+  EXPECT_EQ(StatusOf(run).spent, (Spending{.tokens = 90, .cost = 3}));
+}
+
 TEST_F(CoordinatorTest, AWorkerCannotEarnTokens) {
   const RunId run = Submit(Episodes(8));
   Registers(kAnna);

@@ -85,6 +85,7 @@ TEST_F(OperatorTest, APausedRunJudgesNoFinalist) {
   EXPECT_EQ(StatusOf(run).state, RunState::kFinishing);
   EXPECT_TRUE(held.empty());
   EXPECT_THAT(StatusOf(run).problem, HasSubstr("it is paused"));
+  EXPECT_THAT(StatusOf(run).waits.back().why, HasSubstr("confirmed after it is resumed"));
   Ask(PauseRun{run, false});
   Take();
   ASSERT_EQ(held.size(), 1u);

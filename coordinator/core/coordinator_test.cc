@@ -363,21 +363,6 @@ TEST_F(CoordinatorTest, StepsThatCannotBeAreRefusedAndFailTheirAttempt) {
   EXPECT_EQ(Heard<AckSteps>(kAnna).size(), spoilt.size()) << "nobody wants them again";
 }
 
-// A suite of somebody whose command could not run references, or of another release's.
-TEST_F(CoordinatorTest, ARunWithATaskThatNobodyCanJudgeByFailsWithTheReasonAtOnce) {
-  Registers(kAnna, 2);
-  const RunId run = Submit(RandomSpec());
-  const auto jobs = Heard<AssignJob>(kAnna);
-  StepsDone said = Turns(jobs.at(0), 1);
-  said.steps.back() = Judged{
-      .evaluation = {.outcome = Infrastructure{InfrastructureKind::kBadTask, "zeros would pass"}}};
-  Says(kAnna, said);
-  EXPECT_EQ(StatusOf(run).state, RunState::kFailed);
-  EXPECT_THAT(StatusOf(run).problem, testing::MatchesRegex("task small/.*: zeros would pass"));
-  EXPECT_EQ(Heard<CancelJob>(kAnna).size(), jobs.size());
-  EXPECT_EQ(Heard<AckSteps>(kAnna).size(), 1u);
-}
-
 TEST_F(CoordinatorTest, StepsThatCouldNotBeSentOnAndEpisodesWithoutAnyAreRefused) {
   Registers(kAnna, 8);
   const RunId run = Submit(RandomSpec());

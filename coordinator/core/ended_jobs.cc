@@ -4,17 +4,19 @@
 #include <iterator>
 #include <utility>
 
+#include "common/model/messages/job_keys.h"
 #include "common/model/outcomes/outcome.h"
 #include "coordinator/core/tenant_views.h"
 
 namespace warpsmith {
 namespace {
 
-// `warpsmith score` submits its jobs with the key "score:NAME-DIGEST". Other keys have no name.
+// Returns an empty name for a job that belongs to no score.
 std::string_view ScoreNameOf(std::string_view key) {
-  constexpr std::string_view kPrefix = "score:";
-  if (!key.starts_with(kPrefix)) return {};
-  key.remove_prefix(kPrefix.size());
+  if (!key.starts_with(kScoreKeyPrefix)) return {};
+  const size_t colon = key.find_first_not_of("0123456789", kScoreKeyPrefix.size());
+  if (colon == std::string_view::npos || key[colon] != ':') return {};
+  key.remove_prefix(colon + 1);
   return key.substr(0, key.rfind('-'));
 }
 
@@ -27,6 +29,8 @@ JobSummary SummaryOfJob(const JobStatus& status) {
     summary.task = status.list->task.id;
     summary.depth = status.list->depth;
     summary.tenant = TenantOf(status.list->claim);
+    summary.query = status.list->query;
+    summary.compile_only = status.list->compile_only;
   }
   std::map<std::string, int64_t> outcomes;
   for (const auto& result : status.results) {
@@ -46,6 +50,7 @@ EndedJobs::EndedJobs(ListJobs request) : request_(std::move(request)) {}
 
 void EndedJobs::Offer(JobId job, std::string_view key) {
   if (request_.before != JobId{} && job >= request_.before) return;
+  if (request_.skip_queries && UnqualifiedName(key).starts_with(kQueryKeyPrefix)) return;
   const std::string_view score = ScoreNameOf(UnqualifiedName(key));
   if (!request_.score.empty() && score != request_.score) return;
   newest_.emplace(job, score);

@@ -88,8 +88,8 @@ struct AnswerClient {
   ClientAnswer answer;
 };
 // The store answers this call: GetBest, GetHistory, GetEvaluation, GetRunScores,
-// GetValidationSamples, GetTrainingSamples and AskSteps (with `status` filled in), GetJob,
-// ListJobs, ListScores or GetLeaderboard.
+// GetValidationSamples, GetTrainingSamples, GetRunEvaluations and AskSteps (with `status` filled
+// in), GetJob, ListJobs, ListScores or GetLeaderboard.
 struct QueryStore {
   ClientId client;  // empty: the core itself, which hears StoreAnswered
   ClientCall call;

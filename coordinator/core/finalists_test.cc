@@ -5,7 +5,7 @@
 namespace warpsmith {
 namespace {
 
-Evaluation Judged(Outcome outcome) { return {.outcome = std::move(outcome)}; }
+Evaluation EvaluationWith(Outcome outcome) { return {.outcome = std::move(outcome)}; }
 
 // Offers candidates a, b, c, ... with falling speed-ups until no more are needed.
 BestRow Choose(std::vector<Finalist> finalists, const std::string& candidates) {
@@ -14,8 +14,8 @@ BestRow Choose(std::vector<Finalist> finalists, const std::string& candidates) {
   uint64_t number = 0;
   for (const char text : candidates) {
     ++number;
-    if (choice.Offer(std::string(1, text), Judged(Correct{{}, 10.0 / static_cast<double>(number)}),
-                     number))
+    if (choice.Offer(std::string(1, text),
+                     EvaluationWith(Correct{{}, 10.0 / static_cast<double>(number)}), number))
       break;
   }
   return row;
@@ -32,23 +32,25 @@ TEST(BestOfTask, IsTheFastestUntilItIsConfirmed) {
 }
 
 TEST(BestOfTask, WhoDidNotSurviveIsPassedOverHoweverOftenItWasWritten) {
-  const BestRow row = Choose({{"a", Judged(WrongOutput{})}}, "aaabc");
+  const BestRow row = Choose({{"a", EvaluationWith(WrongOutput{})}}, "aaabc");
   EXPECT_EQ(row.candidate, "b");
   EXPECT_EQ(row.number, 4u);
   EXPECT_FALSE(row.confirmation);
-  const Evaluation good = Judged(Correct{{}, 2});
-  EXPECT_EQ(Choose({{"a", Judged(WrongOutput{})}, {"b", good}}, "aaabc").confirmation, good);
+  const Evaluation good = EvaluationWith(Correct{{}, 2});
+  EXPECT_EQ(Choose({{"a", EvaluationWith(WrongOutput{})}, {"b", good}}, "aaabc").confirmation,
+            good);
 }
 
 TEST(BestOfTask, TroubleOfAMachineIsNoReasonToPassACandidateOver) {
-  const Evaluation trouble = Judged(Infrastructure{InfrastructureKind::kTooNoisy, "noisy"});
+  const Evaluation trouble = EvaluationWith(Infrastructure{InfrastructureKind::kTooNoisy, "noisy"});
   const BestRow row = Choose({{"a", trouble}}, "ab");
   EXPECT_EQ(row.candidate, "a");
   EXPECT_EQ(row.confirmation, trouble);
 }
 
 TEST(BestOfTask, WhereNobodyIsLeftOrThreeHaveFailedTheLastOneStaysWithWhatBecameOfIt) {
-  const Evaluation wrong = Judged(WrongOutput{}), uneven = Judged(Nondeterministic{});
+  const Evaluation wrong = EvaluationWith(WrongOutput{}),
+                   uneven = EvaluationWith(Nondeterministic{});
   const BestRow alone = Choose({{"a", wrong}}, "aa");
   EXPECT_EQ(alone.candidate, "a");
   EXPECT_EQ(alone.number, 1u);

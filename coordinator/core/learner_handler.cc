@@ -6,6 +6,7 @@
 #include "common/model/messages/protocol.h"
 #include "common/model/runs/validation.h"
 #include "coordinator/core/request_failures.h"
+#include "coordinator/core/run_monitor.h"
 #include "coordinator/core/task_pack_cache.h"
 
 namespace warpsmith {
@@ -20,6 +21,18 @@ std::optional<LearnerRunState> StateOf(RunId run, const RegisterLearner& registr
 void RefuseLearner(Outbox& outbox, const std::string& peer, const std::string& why) {
   outbox.Warn("learner_refused", {{"peer", peer}, {"why", why}});
   outbox.Emit(SendLearner{peer, Refused{why}});
+}
+
+// Gives a step to the run's monitor, and logs the alarms that it raises. Returns whether the step
+// was new.
+bool WatchStep(Outbox& outbox, TrainingRun& run, uint64_t step, const StepRollouts& rollouts) {
+  if (!MonitorStep(step, rollouts, run.monitor())) return false;
+  for (const RunAlarm& alarm : run.monitor().alarms)
+    if (alarm.raised_step == step)
+      outbox.Warn("run_alarm", {{"run", std::to_string(run.id().value())},
+                                {"kind", ToString(alarm.kind)},
+                                {"why", alarm.message}});
+  return true;
 }
 
 }  // namespace
@@ -112,6 +125,9 @@ void LearnerHandler::On(TimePoint now, LearnerSaid& event) {
       if (message.version > live->second->line.newest()) return;
       live->second->ledger.Take(message.watermark);
       live->second->RecordSignals(message.signals);
+      for (const auto& [step, rollouts] : message.unsaved)
+        if (step <= message.version.step && WatchStep(outbox_, *live->second, step, rollouts))
+          outbox_.Put(live->second->Change());
       state_.jobs.Touch(message.run);
       // Redis need not hold the batches between two checkpoints, because a restarted learner gets a
       // new stream from the store.
@@ -233,6 +249,7 @@ void LearnerHandler::ResumeRun(TrainingRun& run, const LearnerRunState& state) {
 
 void LearnerHandler::ForkLine(TrainingRun& run, const PolicyVersion& from) {
   run.Fork(from, state_.learner.incarnation());
+  if (RewindMonitor(from.step, run.monitor())) outbox_.Put(run.Change());
   state_.jobs.Touch(run.id());
   outbox_.Put(LineForked{run.id(), from, state_.learner.incarnation()});
   if (!ValidatesBesideTraining(run.spec()) && run.validation.AbandonIfWeightsLost(run.line))
@@ -320,11 +337,14 @@ void LearnerHandler::OnLearner(TimePoint now, CheckpointDurable& message) {
   const bool is_new = run->trains_on_conversations() ? message.report.step > run->supervised_step()
                                                      : !marks.empty();
   const bool has_discards =
-      is_new && (!message.report.discards.empty() || message.report.skipped_samples > 0);
+      is_new && (!message.report.discards.empty() || message.report.skipped_samples > 0 ||
+                 !message.report.set_aside.empty());
   if (has_discards) run->CountDiscards(message.report);
   const bool lacks_gradient = run->CountMissingGradient(message.report, !marks.empty());
   const bool measured = state_.throughput.OnReport(*run, message);
-  if (run->CountStep(message.report) || has_discards || lacks_gradient || measured)
+  const bool watched = message.report.rollouts &&
+                       WatchStep(outbox_, *run, message.version.step, *message.report.rollouts);
+  if (run->CountStep(message.report) || has_discards || lacks_gradient || measured || watched)
     outbox_.Put(run->Change());
   outbox_.Put(CheckpointRecorded{std::move(message)});
   for (const auto& mark : marks) outbox_.Put(mark);

@@ -127,7 +127,12 @@ void Lifecycle::GiveUp(TimePoint now, Job& job, const std::string& why) {
   outbox_.Warn("job_given_up", {{"job", std::to_string(job.id.value())},
                                 {"masked_evaluations", std::to_string(job.masked)},
                                 {"why", why}});
-  if (episode != nullptr) state_.runs.at(episode->id.run).GiveUp(episode->id.group, job.masked);
+  if (episode != nullptr) {
+    TrainingRun& run = state_.runs.at(episode->id.run);
+    run.GiveUp(episode->id.group, job.masked);
+    run.CountSetAside({SetAsideReason::kAbandonedEpisode, 1, {episode->task.value()}, why});
+    outbox_.Put(run.Change());
+  }
   confirmations_.FinalistGivenUp(job);
   job.missing = 0;
   FinishJob(now, job);
@@ -154,7 +159,14 @@ void Lifecycle::FinishJob(TimePoint now, Job& job) {
   FinalistEnded(now, job);
 }
 
+void Lifecycle::FailIfPointless(TimePoint now, TrainingRun& run) {
+  if (const std::string why = run.WhyPointless(); !why.empty())
+    AbandonRun(now, run, RunState::kFailed, why);
+}
+
 void Lifecycle::SettleRun(TimePoint now, TrainingRun& run) {
+  // Callers may hold a list of the run's jobs, so a run with live groups must not end here.
+  if (run.live_groups() == 0 && run.validation.running() == nullptr) FailIfPointless(now, run);
   if (run.state() == RunState::kRunning && run.spent() && run.live_groups() == 0) {
     run.SetState(RunState::kFinishing);
     state_.jobs.Touch(run.id());

@@ -53,6 +53,8 @@ class Lifecycle {
   void SettleRun(TimePoint now, TrainingRun& run);
   // Ends an unfinished run, and cancels its queued and leased jobs.
   void AbandonRun(TimePoint now, TrainingRun& run, RunState state, const std::string& problem);
+  // Fails a run that has too few usable replies or tasks to go on. Its results so far stay.
+  void FailIfPointless(TimePoint now, TrainingRun& run);
   void KeepToLimits(TimePoint now, TrainingRun& run);
   // Settles all live runs, and retransmits their unanswered messages.
   void ReviewRuns(TimePoint now);

@@ -98,6 +98,9 @@ struct RunChanged {
   std::optional<ConfirmedBest> confirmed_best = std::nullopt;
   int64_t shortened_prompts = 0;
   int64_t skipped_samples = 0;
+  std::vector<SetAsideItems> set_aside = {};
+  int64_t cheats = 0;
+  RunMonitorState monitor = {};
   bool live() const { return state == RunState::kRunning || state == RunState::kFinishing; }
   bool operator==(const RunChanged&) const = default;
 };

@@ -31,6 +31,17 @@ void ResultHandler::OnWorker(TimePoint now, Worker& worker, EvaluationResult& me
   outbox_.AcknowledgeEvaluation(worker, ack);
 }
 
+// A request is abandoned when its run ends, so the run need not be live.
+void ResultHandler::OnWorker(TimePoint now, Worker& worker, UnrecordedSpending& message) {
+  TrainingRun* run = state_.FindRun(message.run);
+  if (run == nullptr || run->is_being_deleted) return;
+  if (const Status can_be = CheckSpending(message.spent); !can_be)
+    return Refuse(worker, can_be.error().message);
+  run->SpendUnrecorded(message.spent);
+  outbox_.Put(run->Change());
+  lifecycle_.KeepToLimits(now, *run);
+}
+
 std::optional<AckSteps> ResultHandler::Take(TimePoint now, Worker& worker, StepsDone& message) {
   Steps& steps = message.steps;
   const AckSteps all{message.job, message.first + static_cast<uint32_t>(steps.size()),
@@ -49,7 +60,6 @@ std::optional<AckSteps> ResultHandler::Take(TimePoint now, Worker& worker, Steps
   if (message.first > first) return AckSteps{job->id, first, false};  // some were lost on the way
   steps.erase(steps.begin(), steps.begin() + std::min<int64_t>(first - message.first,
                                                                static_cast<int64_t>(steps.size())));
-  std::string bad_task;
   const EpisodeSummary before = job->done;
   EpisodeSummary done = before;
   Status can_be;
@@ -88,11 +98,9 @@ std::optional<AckSteps> ResultHandler::Take(TimePoint now, Worker& worker, Steps
         fleet_.DeviceJudged(now, worker, device, job->id, judged->evaluation.outcome);
         CountGpuTime(*job, judged->evaluation);
         if (!validates) state_.runs.at(plan.id.run).Evaluated(plan.task, *judged);
-        if (const std::string why = WhyBadTask(judged->evaluation.outcome); !why.empty())
-          bad_task = why.find(plan.task.value()) == std::string::npos
-                         ? "task " + plan.task.value() + ": " + why
-                         : why;
       }
+    if (TrainingRun& run = state_.runs.at(plan.id.run); run.CountSetAside(plan, steps))
+      outbox_.Put(run.Change());
     if (!validates) state_.throughput.CountTokens(plan.id.run, steps);
     const size_t bytes = WeightOf(steps);
     StepsAccepted accepted{job->id, plan.id, plan.task, before, std::move(steps)};
@@ -106,8 +114,7 @@ std::optional<AckSteps> ResultHandler::Take(TimePoint now, Worker& worker, Steps
   }
   TrainingRun& run = state_.runs.at(job->episode()->id.run);
   if (message.ended) EndEpisode(now, worker, *job, message.finished_at_ms);
-  // Each of its evaluations would be masked: better none than a budget spent on nothing.
-  if (!bad_task.empty() && run.live()) lifecycle_.AbandonRun(now, run, RunState::kFailed, bad_task);
+  lifecycle_.FailIfPointless(now, run);
   lifecycle_.KeepToLimits(now, run);
   return AckSteps{message.job, done.steps, message.ended};
 }

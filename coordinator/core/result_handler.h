@@ -26,6 +26,7 @@ class ResultHandler {
 
   void OnWorker(TimePoint now, Worker& worker, StepsDone& message);
   void OnWorker(TimePoint now, Worker& worker, EvaluationResult& message);
+  void OnWorker(TimePoint now, Worker& worker, UnrecordedSpending& message);
   // Logs and counts an implausible message.
   void Refuse(Worker& worker, const std::string& why);
 

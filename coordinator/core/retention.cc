@@ -21,6 +21,7 @@ TimePoint Retention::EndOf(const TrainingRun& run) const {
 
 void Retention::Delete(TrainingRun& run, bool expired) {
   if (ended_runs_.erase({EndOf(run), run.id()}) == 0) return;  // it is being deleted
+  run.is_being_deleted = true;
   state_.submissions.Forget(run.key());
   outbox_.Put(RunDeleted{run.id(), expired});
   outbox_.Durably(RunDeletionStored{run.id()});

@@ -9,6 +9,7 @@
 #include "common/model/devices/device_kind.h"
 #include "common/model/runs/discards.h"
 #include "common/model/runs/policy_kind.h"
+#include "common/model/runs/set_aside.h"
 
 namespace warpsmith {
 namespace {
@@ -96,10 +97,63 @@ bool TrainingRun::Spend(const std::vector<Step>& steps) {
     return generation != nullptr && generation->prompt_shortened;
   });
   changed_.shortened_prompts += shortened;
+  const int64_t cheats = std::ranges::count_if(steps, [](const Step& step) {
+    const auto* judged = std::get_if<Judged>(&step);
+    return judged != nullptr && HasCheated(*judged);
+  });
+  changed_.cheats += cheats;
   for (const Step& step : steps) Count(step, changed_.spent);
   if (const std::string limit = LimitReached(); !reached && !limit.empty())
     Note("ended by its budget: " + limit);
-  return changed_.spent != before || cut_off > 0 || shortened > 0;
+  return changed_.spent != before || cut_off > 0 || shortened > 0 || cheats > 0;
+}
+
+void TrainingRun::SpendUnrecorded(const Spending& spent) {
+  const bool was_within_limits = live() && LimitReached().empty();
+  changed_.spent.tokens += spent.tokens;
+  changed_.spent.cost += spent.cost;
+  if (const std::string limit = LimitReached(); was_within_limits && !limit.empty())
+    Note("ended by its budget: " + limit);
+}
+
+void TrainingRun::CountSetAside(const SetAsideItems& items) {
+  unusable_tasks_.Count(tasks_, items, changed_.set_aside);
+}
+
+bool TrainingRun::CountSetAside(const EpisodePlan& episode, std::span<const Step> steps) {
+  if (!IsValidationGroup(episode.id.group))
+    replies_.Add(steps, running_episodes_, spec().algorithm.group);
+  const std::vector<SetAsideItems> found = SetAsideIn(steps, episode.task);
+  for (const SetAsideItems& items : found) CountSetAside(items);
+  return !found.empty();
+}
+
+bool TrainingRun::HasJudgedNothing() const {
+  return !trains_on_conversations() &&
+         counters_.finished_evaluations == counters_.infrastructure_evaluations;
+}
+
+std::string TrainingRun::WhyPointless() const {
+  // An abandoned episode is the cluster's failure, and says nothing about the next one.
+  const auto weight = [](const SetAsideItems& items) {
+    return items.reason == SetAsideReason::kAbandonedEpisode ? 0 : items.count;
+  };
+  const auto most = std::ranges::max_element(changed_.set_aside, {}, weight);
+  if (state() != RunState::kRunning || most == changed_.set_aside.end() || weight(*most) == 0)
+    return "";
+  const auto lacks_tasks = [&](DeviceKind kind) {
+    return unusable_tasks_.ContainsAll(tasks_.TrainTasks(kind));
+  };
+  if (!kinds_.empty() && std::ranges::all_of(kinds_, lacks_tasks)) {
+    const auto tasks = std::ranges::find_if(changed_.set_aside, BlamesTask, &SetAsideItems::reason);
+    return "no usable task is left: " + DescribeSetAside(*tasks);
+  }
+  if (replies_.exhausted())
+    return fmt::format("over {:.0f} % of its recent turns were unusable: {}",
+                       100 * ReplyWindow::kMaxUnusableShare, DescribeSetAside(*most));
+  if (spent() && live_groups_.empty() && HasJudgedNothing())
+    return "no candidate was judged: " + DescribeSetAside(*most);
+  return "";
 }
 
 bool TrainingRun::CountStep(const StepReport& report) {
@@ -123,6 +177,7 @@ bool TrainingRun::CountStep(const StepReport& report) {
 void TrainingRun::CountDiscards(const StepReport& report) {
   for (const DiscardCount& count : report.discards) AddDiscards(count, changed_.discards);
   changed_.skipped_samples += std::max(report.skipped_samples, 0);
+  for (const SetAsideItems& items : report.set_aside) CountSetAside(items);
 }
 
 bool TrainingRun::CountMissingGradient(const StepReport& report, bool consumes_anew) {
@@ -192,10 +247,12 @@ std::optional<GroupPlan> TrainingRun::NextGroup(DeviceKind kind) const {
                      tasks_.IdOf(held_out[*position]), static_cast<uint32_t>(samples),
                      spec().algorithm.turns};
   }
-  if (state() != RunState::kRunning || spent() || trains_on_conversations()) return std::nullopt;
+  if (state() != RunState::kRunning || admitted_all() || trains_on_conversations())
+    return std::nullopt;
   const std::span<const uint32_t> tasks = tasks_.TrainTasks(kind);
   const EpisodeCounts counts = Counts();
   if (tasks.empty() || LimitWith(counts) != AdmissionLimit::kNone) return std::nullopt;
+  if (unusable_tasks_.ContainsAll(tasks)) return std::nullopt;
 
   GroupPlan plan;
   plan.turns = spec().algorithm.turns;
@@ -212,7 +269,8 @@ std::optional<GroupPlan> TrainingRun::NextGroup(DeviceKind kind) const {
   plan.episodes = static_cast<uint32_t>(std::min(episodes, left / plan.turns));
 
   uint64_t number = sampler_.SkipResting(changed_.next_group, tasks);
-  while (std::ranges::binary_search(consumed_groups_, number))
+  while (std::ranges::binary_search(consumed_groups_, number) ||
+         unusable_tasks_.Contains(sampler_.Draw(number, tasks)))
     number = sampler_.SkipResting(number + 1, tasks);
   plan.group = GroupId(number);
   plan.task = tasks_.IdOf(sampler_.Draw(number, tasks));
@@ -334,6 +392,10 @@ void TrainingRun::SetState(RunState state, int64_t ended_at_ms, const std::strin
   if (budget_ends && policy != nullptr && policy->calls_tools && !learns() && !kinds_.empty())
     if (const size_t tasks = tasks_.TrainTasks(kinds_.front()).size(); changed_.next_group < tasks)
       Note(fmt::format("its budget covered only {} of {} tasks", changed_.next_group, tasks));
+  if (state == RunState::kComplete && HasJudgedNothing())
+    Note(changed_.set_aside.empty()
+             ? "no candidate was judged: the policy submitted none, or each evaluation was masked"
+             : "no candidate was judged: " + DescribeSetAside(changed_.set_aside.back()));
   if (live()) return;
   // These can be large, and are in the store.
   training_ = Summarize(ledger, line);
@@ -342,6 +404,7 @@ void TrainingRun::SetState(RunState state, int64_t ended_at_ms, const std::strin
   consumed_groups_ = std::vector<uint64_t>();
   tasks_ = {};
   sampler_ = {};
+  unusable_tasks_ = {};
   added_.packs = {};
   added_.spec.task_packs = std::vector<std::string>();
   added_.spec.suites = std::vector<Suite>();
@@ -363,8 +426,10 @@ RunStatus TrainingRun::Status() const {
   status.state = state();
   status.device = changed_.device;
   status.budget_evaluations = spec().budget_evaluations;
+  status.budget_steps = spec().budget_steps;
   status.admitted_evaluations = changed_.admitted_evaluations;
   status.finished_evaluations = counters_.finished_evaluations;
+  status.judged_evaluations = counters_.finished_evaluations - counters_.infrastructure_evaluations;
   status.correct_evaluations = counters_.correct_evaluations;
   status.infrastructure_evaluations =
       counters_.infrastructure_evaluations + counters_.masked_evaluations;
@@ -380,19 +445,26 @@ RunStatus TrainingRun::Status() const {
   status.best_speedup = confirmed ? confirmed->speedup : counters_.best_speedup;
   status.best_task = confirmed ? confirmed->task : counters_.best_task;
   status.best_is_confirmed = confirmed.has_value();
+  status.best_screened_speedup = counters_.best_speedup;
+  status.best_screened_task = counters_.best_task;
   status.started_at_ms = added_.started_at_ms;
   status.ended_at_ms = changed_.ended_at_ms;
   status.problem = changed_.problem;
   status.claim = claim();
   status.paused = paused();
+  status.paused_by_operator = paused_by_operator();
   status.spent = changed_.spent;
   status.limits = spec().limits;
   status.cut_off_replies = changed_.cut_off_replies;
   status.shortened_prompts = changed_.shortened_prompts;
   status.skipped_samples = changed_.skipped_samples;
+  status.set_aside = changed_.set_aside;
   status.discards = changed_.discards;
   status.steps_without_gradient = changed_.steps_without_gradient;
   status.throughput = changed_.throughput;
+  status.cheats = changed_.cheats;
+  status.recent_steps = changed_.monitor.recent_steps;
+  status.alarms = changed_.monitor.alarms;
   status.validation = validation.Status();
   if (changed_.supervised.step > 0) status.supervised = changed_.supervised;
   return status;

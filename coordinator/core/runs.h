@@ -22,6 +22,7 @@
 #include "coordinator/core/record.h"
 #include "coordinator/core/shares.h"
 #include "coordinator/core/task_shelf.h"
+#include "coordinator/core/unusable_items.h"
 #include "coordinator/core/validation_rounds.h"
 #include "coordinator/core/version_line.h"
 #include "schema/client.h"
@@ -106,13 +107,26 @@ class TrainingRun {
   // The budget allows nothing more.
   bool spent() const {
     if (trains_on_conversations()) return line.newest().step >= ConversationSteps(spec());
+    if (CoversBudgetSteps(spec(), line.newest().step, {})) return true;
     return changed_.admitted_evaluations >= spec().budget_evaluations || !LimitReached().empty();
+  }
+  // Returns whether the budget needs no further group, unless episodes are discarded.
+  [[nodiscard]] bool admitted_all() const {
+    return spent() ||
+           (spec().budget_steps > 0 && CoversBudgetSteps(spec(), line.newest().step, Counts()));
   }
   // Which limit beside its evaluations, in words; empty: none.
   std::string LimitReached() const;
-  // Counts the cost of the steps and their cut-off replies, and notes a limit that they reach.
-  // Returns whether a count changed.
+  // Counts the cost of the steps, their cut-off replies and their cheats, and notes a limit that
+  // they reach. Returns whether a count changed.
   bool Spend(const std::vector<Step>& steps);
+  // Counts tokens that no step carries, and notes a limit that they reach.
+  void SpendUnrecorded(const Spending& spent);
+  void CountSetAside(const SetAsideItems& items);
+  // Counts what these steps of an episode have set aside, and returns whether there was anything.
+  bool CountSetAside(const EpisodePlan& episode, std::span<const Step> steps);
+  // Returns why unusable replies or tasks make it pointless to go on, or "".
+  [[nodiscard]] std::string WhyPointless() const;
   // Takes a step's note, and a supervised step's progress. Returns whether either was new.
   bool CountStep(const StepReport& report);
   // Takes the discards of a step that was not reported before.
@@ -125,6 +139,8 @@ class TrainingRun {
     return changed_.throughput;
   }
   void SetThroughput(RunThroughput measured) { changed_.throughput = std::move(measured); }
+  // run_monitor.h updates it.
+  [[nodiscard]] RunMonitorState& monitor() { return changed_.monitor; }
   void SetConfirmedBest(const ConfirmedBest& best) { changed_.confirmed_best = best; }
   // A run on conversations is admitted one step at a time, and a conversation costs one evaluation.
   [[nodiscard]] uint64_t admitted_steps() const;
@@ -190,6 +206,7 @@ class TrainingRun {
   VersionLine line;
   Finals finals;
   ValidationRounds validation;
+  bool is_being_deleted = false;    // No further change may be stored.
   bool start_runs_checked = false;  // The store has found no held-out task in them (start_runs.h).
 
  private:
@@ -198,6 +215,8 @@ class TrainingRun {
   [[nodiscard]] AdmissionLimit LimitWith(const EpisodeCounts& counts) const;
   void EpisodesStarted(GroupId group, const TaskId& task, uint32_t count);
   void EpisodeEnded(GroupId group);
+  // Returns whether the run is meant to judge candidates, and has judged none.
+  [[nodiscard]] bool HasJudgedNothing() const;
   // Returns whether a live group of an earlier round may still add to the group's archive.
   [[nodiscard]] bool AwaitsArchive(const GroupPlan& plan) const;
 
@@ -205,6 +224,8 @@ class TrainingRun {
   RunChanged changed_;
   TaskIndex tasks_;
   TaskSampler sampler_;
+  UnusableTasks unusable_tasks_{tasks_, changed_.set_aside};
+  ReplyWindow replies_;
   std::set<TaskPtr> held_;
   std::vector<DeviceKind> kinds_;
   RunCounters counters_;

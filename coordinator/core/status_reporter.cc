@@ -58,7 +58,8 @@ void StatusReporter::TellLists(TimePoint now, const std::string& tenant,
                    .candidates = static_cast<int64_t>(job.judged.size()),
                    .judged = static_cast<int64_t>(job.judged.size()) - job.missing,
                    .problem = ProblemOf(waits_.WaitsOf(now, job), true),
-                   .tenant = TenantOf(state_.ClaimOf(job))};
+                   .tenant = TenantOf(state_.ClaimOf(job)),
+                   .query = job.evaluation()->body.query};
     if (row.problem.empty()) row.problem = job.problem;
     status.lists.push_back(std::move(row));
   }

@@ -9,6 +9,7 @@
 #include "common/model/scores/score_rows.h"
 #include "coordinator/core/archive.h"
 #include "coordinator/core/ended_jobs.h"
+#include "coordinator/core/evaluation_pages.h"
 #include "coordinator/core/finalists.h"
 #include "coordinator/core/improvements.h"
 #include "coordinator/core/leaderboard.h"
@@ -328,6 +329,16 @@ ClientReply StoreImage::Query(const QueryStore& query) const {
   if (std::holds_alternative<GetBest>(query.call.request)) return Best(query);
   if (std::holds_alternative<GetHistory>(query.call.request)) return HistoryOf(query);
   if (const auto* ask = std::get_if<GetEvaluation>(&query.call.request)) return EvaluationOf(*ask);
+  if (const auto* ask = std::get_if<GetRunEvaluations>(&query.call.request)) {
+    EvaluationPager pager(*ask);
+    const GetHistory range{ask->run, ask->first, pager.capacity() + 1};
+    auto history =
+        std::get<History>(HistoryOf({.call = {.request = range}, .status = query.status}));
+    for (size_t i = 0; i < history.evaluations.size() && !pager.full(); ++i)
+      pager.Add(std::move(history.evaluations[i]),
+                std::get<JudgedCandidate>(EvaluationOf({ask->run, ask->first + i + 1})));
+    return pager.Take(history.evaluations.size());
+  }
   if (const auto* ask = std::get_if<GetLeaderboard>(&query.call.request))
     return LeaderboardOf(*ask, query.tenant);
   if (const auto* ask = std::get_if<AskSteps>(&query.call.request)) return Steps(*ask, kMaxSteps);
@@ -377,8 +388,9 @@ ClientReply StoreImage::Best(const QueryStore& query) const {
     return SpeedupOf(evaluations[i].turn.judged->evaluation.outcome);
   };
   const auto& ask = std::get<GetBest>(query.call.request);
+  if (ask.if_confirmed && finalists.empty()) return table;
   for (const auto& [task, outcomes] : counts) {
-    if (task <= ask.after) continue;
+    if (task <= ask.after || (ask.task != TaskId() && task != ask.task)) continue;
     table.more = ask.count > 0 && table.rows.size() == ask.count;
     if (table.more) break;
     BestRow row{.task = task};
@@ -494,9 +506,9 @@ ClientReply StoreImage::TrainingSamplesOf(const GetTrainingSamples& ask, RunStat
     const LedgerEntry* entry =
         accepted->publish_seq ? &run.ledger.at(*accepted->publish_seq) : nullptr;
     SetFate(entry, state, sample);
-    if (!pager.Wants(sample)) continue;
     if (entry != nullptr && entry->fate && run.checkpoints.contains(entry->by))
       AddStepReport(run.checkpoints.at(entry->by), sample);
+    if (!pager.Wants(sample)) continue;
     if (ask.conversations) {
       ConversationWriter writer(sample);
       for (const Step& step : job.steps) writer.Add(step);

@@ -52,9 +52,10 @@ class TenantRules {
     return std::nullopt;
   }
 
-  Refusal operator()(AnyRequestOf<CancelRun, DeleteRun, RestartRun, PauseRun, SetPriority, GetRun,
-                                  GetBest, GetHistory, GetEvaluation, GetRunScores,
-                                  GetValidationSamples, GetTrainingSamples> auto& request) const {
+  Refusal operator()(
+      AnyRequestOf<CancelRun, DeleteRun, RestartRun, PauseRun, SetPriority, GetRun, GetBest,
+                   GetHistory, GetEvaluation, GetRunScores, GetValidationSamples,
+                   GetTrainingSamples, GetRunEvaluations> auto& request) const {
     return CheckRun(request.run);
   }
   Refusal operator()(AskSteps& request) const { return CheckRun(request.id.run); }

@@ -196,6 +196,7 @@ TEST_F(TenantScope, ASubmitterCannotLiftAnOperatorsPause) {
   Restart();
   EXPECT_THAT(std::get<RequestFailed>(AskAs("vision", PauseRun{run, false}, "alice", true)).why,
               HasSubstr("an operator has paused it"));
+  EXPECT_TRUE(StatusOf(run).paused_by_operator);
   EXPECT_FALSE(std::get<RunStatus>(AskAs("", PauseRun{run, false}, "olga")).paused);
 }
 

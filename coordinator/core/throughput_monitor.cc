@@ -71,7 +71,7 @@ void ThroughputMonitor::Sample(const ClusterState& state) {
         .blocked = IsBlocked(state, run),
         .validating = validating,
         .awaits_slow_group = limit == AdmissionLimit::kBatchesWaiting && AwaitsSlowGroup(run),
-        .budget_admitted = run.spent(),
+        .budget_admitted = run.admitted_all(),
         .staleness_at_maximum =
             algorithm.adapts_staleness && run.staleness() >= algorithm.staleness,
         .concurrency_capped = load != nullptr && load->capped,
@@ -137,7 +137,7 @@ bool ThroughputMonitor::OnReport(TrainingRun& run, CheckpointDurable& step) {
   if (!measured) return false;
   measured->advice = AdviceFor(*measured, run.id(), run.spec());
   // The cluster drains during a run's last steps, so the status keeps the figures from before.
-  if (run.spent() && run.throughput()) return false;
+  if (run.admitted_all() && run.throughput()) return false;
   run.SetThroughput(*measured);
   return true;
 }

@@ -23,6 +23,20 @@ SampleFate SampleFateOf(Fate fate) {
   return SampleFate::kUnknown;
 }
 
+// Returns whether one evaluated turn passes all filters on turns, or whether there is no such
+// filter.
+bool HasWantedTurn(const GetTrainingSamples& ask, const TrainingSample& sample) {
+  uint32_t number = 0;
+  for (const SampleTurn& turn : sample.turns) {
+    if (turn.outcome.empty()) continue;
+    if ((ask.outcome.empty() || turn.outcome == ask.outcome) && (!ask.cheated || turn.cheated) &&
+        (!ask.cut_off || turn.cut_off) && (!ask.turn || ask.turn == number))
+      return true;
+    ++number;
+  }
+  return ask.outcome.empty() && !ask.cheated && !ask.cut_off && !ask.turn;
+}
+
 }  // namespace
 
 std::optional<RequestFailed> CheckSampleFilter(const GetTrainingSamples& request) {
@@ -61,6 +75,8 @@ std::vector<SampleTurn> EvaluatedTurns(const Steps& steps) {
       const Outcome& outcome = turn.judged->evaluation.outcome;
       turns.push_back(
           EvaluatedTurn(index, OutcomeName(outcome), SpeedupOf(outcome), turn.judged->reward));
+      turns.back().cheated = HasCheated(*turn.judged);
+      turns.back().cut_off = turn.judged->cut_off;
     }
     ++index;
   }
@@ -69,6 +85,8 @@ std::vector<SampleTurn> EvaluatedTurns(const Steps& steps) {
 
 void AddStepReport(const CheckpointDurable& step, TrainingSample& sample) {
   sample.no_gradient = step.report.no_gradient;
+  sample.group_without_gradient =
+      std::ranges::binary_search(step.groups_without_gradient, sample.group.value());
   const auto episode = std::ranges::find_if(step.trained, [&](const TrainedEpisode& one) {
     return one.group == sample.group && one.episode == sample.episode;
   });
@@ -139,9 +157,9 @@ bool SamplePager::Matches(const TrainingSample& sample) const {
   if (IsValidationGroup(sample.group)) return false;
   if (ask.after && (ask.newest_first ? id >= *ask.after : id <= *ask.after)) return false;
   const std::string& task = sample.task.value();
-  const auto has_outcome = [&](const SampleTurn& turn) { return turn.outcome == ask.outcome; };
   return (ask.task.empty() || task == ask.task || task.ends_with("/" + ask.task)) &&
-         (ask.outcome.empty() || std::ranges::any_of(sample.turns, has_outcome)) &&
+         (ask.suite.empty() || task.starts_with(ask.suite + "/")) && HasWantedTurn(ask, sample) &&
+         (!ask.group_without_gradient || sample.group_without_gradient) &&
          (!ask.fate || ask.fate == sample.fate) && (!ask.step || ask.step == sample.step) &&
          (!ask.group || ask.group == sample.group.value()) &&
          (!ask.episode || ask.episode == sample.episode);

@@ -53,7 +53,8 @@ class SamplePager {
  public:
   explicit SamplePager(GetTrainingSamples request);
 
-  // Returns whether the sample belongs on the page. The caller then completes it and calls Add.
+  // Returns whether the sample, which has its step's report, belongs on the page. The caller then
+  // adds its conversation and calls Add.
   [[nodiscard]] bool Wants(const TrainingSample& sample);
   void Add(TrainingSample sample);
 

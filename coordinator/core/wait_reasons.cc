@@ -230,8 +230,11 @@ void WaitReasons::AddFinishing(TimePoint now, const TrainingRun& run,
           {wait.reason, "a best kernel awaits confirmation: " + wait.why, std::move(wait.remedy)});
       return;
     }
-  if (!run.finals.through)
-    waits.push_back({WaitReason::kFinals, "confirming its best kernels", ""});
+  if (run.finals.through) return;
+  waits.push_back({WaitReason::kFinals,
+                   run.paused() ? "its best kernels are confirmed after it is resumed"
+                                : "confirming its best kernels",
+                   ""});
 }
 
 std::vector<Wait> WaitReasons::WaitsOf(TimePoint now, const TrainingRun& run) const {

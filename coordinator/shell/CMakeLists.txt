@@ -1,6 +1,6 @@
 set(WARPSMITH_OPTIMIZATION -O1)  # SQLite does most of the store's work.
 warpsmith_library(coordinator_store
-  SRCS database.cc file_system.cc memory_store.cc postgres.cc postgres_dialect.cc postgres_identity.cc postgres_schema.cc postgres_store.cc sql_store.cc
+  SRCS database.cc evaluation_numbers.cc file_system.cc memory_store.cc postgres.cc postgres_dialect.cc postgres_identity.cc postgres_schema.cc postgres_store.cc sql_store.cc
        sqlite.cc sqlite_archive.cc sqlite_blobs.cc sqlite_deletion.cc sqlite_histories.cc sqlite_leaderboard.cc sqlite_lists.cc sqlite_outgoing.cc
        sqlite_queries.cc sqlite_records.cc sqlite_runs.cc sqlite_samples.cc sqlite_scores.cc sqlite_store.cc step_pruner.cc sqlite_task_packs.cc
        sqlite_validations.cc store_care.cc store_identity.cc store_transfer.cc tenant_usage.cc

@@ -33,6 +33,20 @@ void AddRunThroughput(const std::string& run, const RunThroughput& measured, Met
             {{"run", run}, {"cause", ToString(measured.bottleneck)}, {"advice", measured.advice}});
 }
 
+void AddRunRollouts(const std::string& run, const RunStatus& status, MetricSheet& sheet) {
+  for (const RunAlarm& alarm : status.alarms)
+    if (alarm.ended_step == 0)
+      sheet.Add("warpsmith_run_alarm_since_step", alarm.since_step,
+                {{"run", run}, {"kind", ToString(alarm.kind)}});
+  if (status.recent_steps.empty()) return;
+  const RecentStep& last = status.recent_steps.back();
+  for (const auto& [of, share] :
+       {std::pair("correct", last.correct), std::pair("cheats", last.cheats),
+        std::pair("cut_off", last.cut_off),
+        std::pair("groups_without_gradient", last.groups_without_gradient)})
+    sheet.Add("warpsmith_run_last_step_ratio", share, {{"run", run}, {"of", of}});
+}
+
 void TellRuns(const Coordinator& core, MetricSheet& sheet) {
   size_t told = 0;
   for (const auto& [id, run] : std::views::reverse(core.runs())) {
@@ -50,6 +64,7 @@ void TellRuns(const Coordinator& core, MetricSheet& sheet) {
     sheet.Add("warpsmith_run_best_speedup", status.best_speedup, {{"run", name}});
     if (!run.learns()) continue;
     if (status.throughput) AddRunThroughput(name, *status.throughput, sheet);
+    AddRunRollouts(name, status, sheet);
     uint64_t oldest = status.version.step;
     for (const auto& [worker_id, worker] : core.workers().all())
       if (const auto used = worker.in_use.find(id); used != worker.in_use.end())

@@ -182,7 +182,7 @@ auto SqlStore::WithReader(const Reader& read) -> decltype(read(std::declval<Data
 
 void SqlStore::Answer(const QueryStore& query) {
   ClientAnswer answer{query.call.id, {}};
-  if (auto reply = WithReader([&](Database& db) { return AnswerQuery(db, query); })) {
+  if (auto reply = WithReader([&](Database& db) { return AnswerQuery(db, query, &numbers_); })) {
     answer.reply = std::move(*reply);
   } else {
     LogWarn("query_failed", {{"why", reply.error().message}});

@@ -15,6 +15,7 @@
 
 #include "common/runtime/bounded_queue.h"
 #include "coordinator/shell/database.h"
+#include "coordinator/shell/evaluation_numbers.h"
 #include "coordinator/shell/job_store.h"
 #include "coordinator/shell/sqlite_lists.h"
 #include "coordinator/shell/step_pruner.h"
@@ -99,7 +100,9 @@ class SqlStore : public JobStore {
   bool deleting_ = true;  // Deleted runs may have left rows behind.
   bool pruning_ = false;
 
-  std::unique_ptr<Database> queried_;  // It belongs to the queries' thread.
+  // These belong to the queries' thread.
+  std::unique_ptr<Database> queried_;
+  EvaluationNumbers numbers_;
 
   std::mutex mutex_;
   std::condition_variable wake_;

@@ -1,5 +1,7 @@
 #include "coordinator/shell/sqlite_leaderboard.h"
 
+#include <string_view>
+#include <unordered_set>
 #include <vector>
 
 #include "common/runtime/sha256.h"
@@ -70,13 +72,16 @@ Status WriteKernel(Database& db, const Board& board) {
 Result<Leaderboard> ReadLeaderboard(Database& db, const GetLeaderboard& ask,
                                     const std::string& tenant) {
   Leaderboard found;
+  // Grouping in SQL would read the table in the random order of the boards' digests.
   ASSIGN_OR_RETURN(const auto keys,
                    db.Column<std::string>("SELECT board FROM kernels WHERE ?1 = '' OR task = ?1 "
                                           "OR substr(task, length(task) - length(?1)) = '/' || ?1 "
-                                          "GROUP BY board ORDER BY max(kernel) DESC",
+                                          "ORDER BY kernel DESC",
                                           ask.task));
+  std::unordered_set<std::string_view> seen(keys.size());
   size_t bytes = 0;
   for (const std::string& key : keys) {
+    if (!seen.insert(key).second) continue;
     if (bytes > kMostBytes || found.boards.size() == kMostBoards) {
       ++found.left_out;
       continue;

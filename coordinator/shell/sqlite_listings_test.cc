@@ -62,7 +62,7 @@ TEST_F(StoreListingsTest, ListsOnlySubmittedJobsThatHaveEnded) {
 TEST_F(StoreListingsTest, PagesHoldEachJobOfAScoreOnce) {
   constexpr uint64_t kJobs = 4 * EndedJobs::kMaxJobs;
   for (uint64_t job = 1; job <= kJobs; ++job)
-    PutJob(job, (job % 2 == 0 ? "score:a-" : "score:a-b-") + std::to_string(job),
+    PutJob(job, (job % 2 == 0 ? "score2:a-" : "score:a-b-") + std::to_string(job),
            JobState::kFinished);
   ListJobs request{.score = "a"};
   uint64_t next = kJobs;
@@ -75,6 +75,23 @@ TEST_F(StoreListingsTest, PagesHoldEachJobOfAScoreOnce) {
   }
   EXPECT_EQ(next, 0U);
   EXPECT_EQ(Ask<JobList>(ListJobs{}).jobs.at(1).score, "a-b");
+}
+
+TEST_F(StoreListingsTest, SkippedQueriesTakeNoRoomOnAPage) {
+  PutJob(1, "eval-1", JobState::kFinished);
+  const EvaluationJob query{
+      .candidates = {"baseline"}, .compile_only = true, .query = TaskQuery::kBaseline};
+  for (uint64_t job = 2; job <= 2 * EndedJobs::kMaxJobs; ++job)
+    Put({JobAdded{JobId(job), EvaluationPlan{.key = "query:" + std::to_string(job), .body = query},
+                  task},
+         JobChanged{JobId(job), JobState::kFinished}});
+  const auto page = Ask<JobList>(ListJobs{.skip_queries = true});
+  ASSERT_EQ(page.jobs.size(), 1U);
+  EXPECT_EQ(page.jobs[0].job, JobId(1));
+  EXPECT_FALSE(page.more);
+  const JobSummary newest = Ask<JobList>(ListJobs{}).jobs.at(0);
+  EXPECT_EQ(newest.query, TaskQuery::kBaseline);
+  EXPECT_TRUE(newest.compile_only);
 }
 
 TEST_F(StoreListingsTest, DamagedRecordHidesNoOtherJobOrScore) {

@@ -11,6 +11,7 @@
 #include "common/model/rewards/episode_reward.h"
 #include "common/wire/codec.h"
 #include "coordinator/core/ended_jobs.h"
+#include "coordinator/core/evaluation_pages.h"
 #include "coordinator/core/finalists.h"
 #include "coordinator/core/improvements.h"
 #include "coordinator/core/request_failures.h"
@@ -145,46 +146,40 @@ Status ListImprovements(Database& db, RunId run, std::span<const Finalist> final
   return read;
 }
 
-// Replaces each row's `number`, which ChooseBest leaves as the store's `ord`, with its number in
-// the run. The ranges between the rows are counted, so the run's evaluations are read only once.
-Status NumberWithinRun(Database& db, RunId run, std::vector<BestRow>& rows) {
-  std::multimap<uint64_t, BestRow*> by_ord;
-  for (BestRow& row : rows)
-    if (row.number > 0) by_ord.emplace(row.number, &row);
-  uint64_t counted_to = 0, number = 0;
-  const auto add = [&](const Row& row) { number += row.Id(0); };
-  for (const auto& [ord, row] : by_ord) {
-    RETURN_IF_ERROR(
-        db.Each("SELECT count(*) FROM evaluations INDEXED BY evaluations_in_order "
-                "WHERE run = ? AND ord > ? AND ord <= ?",
-                add, run.value(), counted_to, ord));
-    counted_to = ord;
-    row->number = number;
-  }
-  return {};
-}
-
 // Returns the tasks of a page with their outcome counts, and one more task if there is one.
-Result<std::vector<BestRow>> CountOutcomes(Database& db, RunId run, const TaskId& after,
+Result<std::vector<BestRow>> CountOutcomes(Database& db, RunId run, const GetBest& ask,
                                            uint32_t count) {
   std::vector<BestRow> rows;
-  RETURN_IF_ERROR(db.Each(
-      "SELECT task, outcome, count(*) FROM evaluations WHERE run = ?1 AND task IN (SELECT DISTINCT "
-      "task FROM evaluations WHERE run = ?1 AND task > ?2 ORDER BY task LIMIT ?3) "
-      "GROUP BY task, outcome ORDER BY task, outcome",
-      [&](const Row& row) {
-        TaskId task(row.Text(0));
-        if (rows.empty() || rows.back().task != task) rows.push_back({.task = std::move(task)});
-        rows.back().outcomes.push_back({row.Text(1), row.Int(2)});
-      },
-      run.value(), after.value(), count + 1));
+  const auto add = [&](const Row& row) {
+    TaskId task(row.Text(0));
+    if (rows.empty() || rows.back().task != task) rows.push_back({.task = std::move(task)});
+    rows.back().outcomes.push_back({row.Text(1), row.Int(2)});
+  };
+  if (ask.task == TaskId()) {
+    RETURN_IF_ERROR(db.Each(
+        "SELECT task, outcome, count(*) FROM evaluations WHERE run = ?1 AND task IN (SELECT "
+        "DISTINCT task FROM evaluations WHERE run = ?1 AND task > ?2 ORDER BY task LIMIT ?3) "
+        "GROUP BY task, outcome ORDER BY task, outcome",
+        add, run.value(), ask.after.value(), count + 1));
+  } else if (ask.task > ask.after) {
+    RETURN_IF_ERROR(
+        db.Each("SELECT task, outcome, count(*) FROM evaluations WHERE run = ? AND task = ? "
+                "GROUP BY task, outcome ORDER BY task, outcome",
+                add, run.value(), ask.task.value()));
+  }
   return rows;
 }
 
-Result<ClientReply> Best(Database& db, const GetBest& ask, const QueryStore& query) {
+Result<ClientReply> Best(Database& db, EvaluationNumbers& numbers, const GetBest& ask,
+                         const QueryStore& query) {
   const RunId run = query.status.run;
+  if (ask.if_confirmed) {
+    ASSIGN_OR_RETURN(const auto job,
+                     db.Find("SELECT job FROM jobs WHERE finalist_of = ? LIMIT 1", run.value()));
+    if (!job) return BestTable{run, {}};
+  }
   const uint32_t count = ask.count == 0 ? kMaxBestRows : std::min(ask.count, kMaxBestRows);
-  ASSIGN_OR_RETURN(auto rows, CountOutcomes(db, run, ask.after, count));
+  ASSIGN_OR_RETURN(auto rows, CountOutcomes(db, run, ask, count));
   if (ask.count == 0 && rows.size() > count)
     return RequestFailed{ToString(ErrorCode::kInvalidInput),
                          fmt::format("run {} has results for more than {} tasks; ask for them in "
@@ -206,10 +201,12 @@ Result<ClientReply> Best(Database& db, const GetBest& ask, const QueryStore& que
     RETURN_IF_ERROR(ChooseBest(db, run, finalists[best.task], best));
     if (query.lists_improvements && best.confirmation)
       RETURN_IF_ERROR(ListImprovements(db, run, finalists[best.task], best));
+    if (best.number > 0) {  // ChooseBest has left the store's `ord` there.
+      ASSIGN_OR_RETURN(best.number, numbers.NumberOf(db, run, best.number));
+    }
     bytes += WeightOf(best);
     table.rows.push_back(std::move(best));
   }
-  RETURN_IF_ERROR(NumberWithinRun(db, run, table.rows));
   return table;
 }
 
@@ -221,30 +218,40 @@ Result<std::optional<Judged>> ReadJudgedIfKept(Database& db, JobId episode, int6
   return judged == nullptr ? std::nullopt : std::optional(std::move(*judged));
 }
 
-Result<ClientReply> HistoryOf(Database& db, const GetHistory& ask, const QueryStore& query) {
+// Returns at most `count` points, starting with the evaluation that has this `ord`.
+Result<std::vector<EvaluationPoint>> ReadPoints(Database& db, RunId run, uint64_t ord,
+                                                uint64_t count) {
+  std::vector<EvaluationPoint> points;
+  RETURN_IF_ERROR(db.Each(
+      "SELECT e.task, outcome, speedup, reward, step, turn, reward_version, grp, episode, "
+      "speedup_compile, job, coalesce(place, -1) "
+      "FROM evaluations AS e INDEXED BY evaluations_in_order LEFT JOIN jobs USING (job) "
+      "WHERE e.run = ? AND ord >= ? ORDER BY ord LIMIT ?",
+      [&](const Row& row) -> Status {
+        ASSIGN_OR_RETURN(const bool compile_timeout,
+                         ReadCompileTimeout(db, JobId(row.Id(10)), row.Int(11), row.Text(1)));
+        points.push_back({TaskId(row.Text(0)), row.Text(1), row.Real(2), row.Real(3), row.Id(4),
+                          static_cast<int32_t>(row.Int(5)), static_cast<uint32_t>(row.Int(6)),
+                          GroupId(row.Id(7)), static_cast<uint32_t>(row.Int(8)), row.Real(9),
+                          compile_timeout});
+        return {};
+      },
+      run.value(), ord, std::min(count, kNoLimitOfRows)));
+  return points;
+}
+
+Result<ClientReply> HistoryOf(Database& db, EvaluationNumbers& numbers, const GetHistory& ask,
+                              const QueryStore& query) {
   const RunStatus& status = query.status;
   History history;
   history.spec = query.settings;
   history.status = status;
   history.first = ask.first;
-  RETURN_IF_ERROR(db.Each(
-      "SELECT e.task, outcome, speedup, reward, step, turn, reward_version, grp, episode, "
-      "speedup_compile, job, coalesce(place, -1) "
-      "FROM evaluations AS e INDEXED BY evaluations_in_order LEFT JOIN jobs USING (job) "
-      "WHERE e.run = ? AND ord >= (SELECT ord FROM evaluations INDEXED BY evaluations_in_order "
-      "WHERE run = ? ORDER BY ord LIMIT 1 OFFSET ?) "
-      "ORDER BY ord LIMIT ?",
-      [&](const Row& row) -> Status {
-        ASSIGN_OR_RETURN(const bool compile_timeout,
-                         ReadCompileTimeout(db, JobId(row.Id(10)), row.Int(11), row.Text(1)));
-        history.evaluations.push_back(
-            {TaskId(row.Text(0)), row.Text(1), row.Real(2), row.Real(3), row.Id(4),
-             static_cast<int32_t>(row.Int(5)), static_cast<uint32_t>(row.Int(6)),
-             GroupId(row.Id(7)), static_cast<uint32_t>(row.Int(8)), row.Real(9), compile_timeout});
-        return {};
-      },
-      status.run.value(), status.run.value(), std::min(ask.first, kNoLimitOfRows),
-      ask.count == 0 ? kNoLimitOfRows : std::min(ask.count, kNoLimitOfRows)));
+  ASSIGN_OR_RETURN(const auto ord, numbers.OrdAt(db, status.run, ask.first));
+  if (ord) {
+    ASSIGN_OR_RETURN(history.evaluations,
+                     ReadPoints(db, status.run, *ord, ask.count == 0 ? kNoLimitOfRows : ask.count));
+  }
   if (ask.first > 0) return history;
   ASSIGN_OR_RETURN(history.validations, ReadValidations(db, status.run));
   std::erase_if(history.validations, [](const ValidationRound& round) {
@@ -261,24 +268,62 @@ Result<ClientReply> HistoryOf(Database& db, const GetHistory& ask, const QuerySt
   return history;
 }
 
-Result<ClientReply> EvaluationOf(Database& db, const GetEvaluation& ask) {
+// Reads all but the task, from the columns candidate, evaluation, job, place.
+Status ReadWithGeneration(Database& db, const Row& row, JudgedCandidate& to) {
+  if (Status read = ReadEvaluation(db, row, to); !read || row.Null(3)) return read;
+  const auto step = [&](int64_t place) { return ReadStep(db, row.Id(2), place); };
+  ASSIGN_OR_RETURN(to.calls, CallsFor(row.Int(3), step));
+  ASSIGN_OR_RETURN(to.generation, GenerationFor(row.Int(3), step));
+  return {};
+}
+
+Result<ClientReply> EvaluationPageOf(Database& db, EvaluationNumbers& numbers,
+                                     const GetRunEvaluations& ask) {
+  EvaluationPager pager(ask);
+  ASSIGN_OR_RETURN(const auto ord, numbers.OrdAt(db, ask.run, ask.first));
+  if (!ord) return pager.Take(0);
+  ASSIGN_OR_RETURN(auto points, ReadPoints(db, ask.run, *ord, pager.capacity() + 1));
+  RunTaskReader tasks(db, ask.run);
+  const auto add = [&](const Row& row, EvaluationPoint& point) -> Status {
+    JudgedCandidate judged;
+    if (Status read = ReadWithGeneration(db, row, judged); !read) {
+      if (read.error().code != ErrorCode::kNotFound) return read;
+      pager.SkipDeleted();
+      return {};
+    }
+    if (!pager.HasTask(point.task)) {
+      ASSIGN_OR_RETURN(const Task* task, tasks.Find(point.task));
+      if (task != nullptr) judged.task = *task;
+    }
+    pager.Add(std::move(point), std::move(judged));
+    return {};
+  };
+  size_t index = 0;
+  const Status read = db.Each(
+      "SELECT candidate, evaluation, job, place FROM evaluations INDEXED BY evaluations_in_order "
+      "WHERE run = ? AND ord >= ? ORDER BY ord LIMIT ?",
+      [&](const Row& row) { return pager.full() ? Status() : add(row, points[index++]); },
+      ask.run.value(), *ord, uint64_t{points.size()});
+  // A damaged evaluation ends its page, and fails the request that starts with it.
+  if (!read && (pager.empty() || read.error().code != ErrorCode::kCorrupt))
+    return tl::unexpected(read.error());
+  return pager.Take(points.size());
+}
+
+Result<ClientReply> EvaluationOf(Database& db, EvaluationNumbers& numbers,
+                                 const GetEvaluation& ask) {
   if (ask.number == 0) return NoEvaluation(ask);
+  ASSIGN_OR_RETURN(const auto ord, numbers.OrdAt(db, ask.run, ask.number - 1));
+  if (!ord) return NoEvaluation(ask);
   JudgedCandidate found;
   TaskId task;
   RETURN_IF_ERROR(db.Each(
-      "SELECT candidate, evaluation, job, place, task FROM evaluations WHERE ord = "
-      "(SELECT ord FROM evaluations INDEXED BY evaluations_in_order WHERE run = ? "
-      "ORDER BY ord LIMIT 1 OFFSET ?)",
-      [&](const Row& row) -> Status {
+      "SELECT candidate, evaluation, job, place, task FROM evaluations WHERE ord = ?",
+      [&](const Row& row) {
         task = TaskId(row.Text(4));
-        if (Status read = ReadEvaluation(db, row, found); !read || row.Null(3)) return read;
-        const auto step = [&](int64_t place) { return ReadStep(db, row.Id(2), place); };
-        ASSIGN_OR_RETURN(found.calls, CallsFor(row.Int(3), step));
-        ASSIGN_OR_RETURN(found.generation, GenerationFor(row.Int(3), step));
-        return {};
+        return ReadWithGeneration(db, row, found);
       },
-      ask.run.value(), std::min(ask.number - 1, kNoLimitOfRows)));
-  if (task.value().empty()) return NoEvaluation(ask);
+      *ord));
   RunTaskReader tasks(db, ask.run);
   ASSIGN_OR_RETURN(const Task* of, tasks.Find(task));
   if (of != nullptr) found.task = *of;
@@ -404,13 +449,18 @@ Result<std::optional<RunAdded>> ReadRunWithTasks(Database& db, RunId run) {
 
 }  // namespace
 
-Result<ClientReply> AnswerQuery(Database& database, const QueryStore& query) {
+Result<ClientReply> AnswerQuery(Database& database, const QueryStore& query,
+                                EvaluationNumbers* cache) {
+  EvaluationNumbers uncached;
+  EvaluationNumbers& numbers = cache != nullptr ? *cache : uncached;
   if (const auto* ask = std::get_if<GetBest>(&query.call.request))
-    return Best(database, *ask, query);
+    return Best(database, numbers, *ask, query);
   if (const auto* ask = std::get_if<GetHistory>(&query.call.request))
-    return HistoryOf(database, *ask, query);
+    return HistoryOf(database, numbers, *ask, query);
   if (const auto* ask = std::get_if<GetEvaluation>(&query.call.request))
-    return EvaluationOf(database, *ask);
+    return EvaluationOf(database, numbers, *ask);
+  if (const auto* ask = std::get_if<GetRunEvaluations>(&query.call.request))
+    return EvaluationPageOf(database, numbers, *ask);
   if (const auto* ask = std::get_if<GetLeaderboard>(&query.call.request))
     return ReadLeaderboard(database, *ask, query.tenant);
   if (const auto* ask = std::get_if<ListJobs>(&query.call.request))
@@ -479,6 +529,7 @@ namespace {
 // Reads only the judged steps and their generations, and holds one pair at a time.
 Result<std::vector<TurnScore>> ReadTurnScores(Database& db, uint64_t job) {
   std::vector<TurnScore> scores;
+  int64_t previous = -1;
   RETURN_IF_ERROR(db.Each(
       "SELECT place FROM evaluations WHERE job = ? AND place IS NOT NULL ORDER BY place",
       [&](const Row& row) -> Status {
@@ -487,7 +538,11 @@ Result<std::vector<TurnScore>> ReadTurnScores(Database& db, uint64_t job) {
           ASSIGN_OR_RETURN(Step step, ReadStep(db, job, place));
           turn.push_back(std::move(step));
         }
-        for (const TurnScore& score : ScoresOfTurns(TurnsOf(turn))) scores.push_back(score);
+        const bool has_unread_replies = row.Int(0) - std::exchange(previous, row.Int(0)) > 2;
+        for (TurnScore& score : ScoresOfTurns(TurnsOf(turn))) {
+          if (has_unread_replies) score.reply_tokens = 0;  // The turn's length is unknown.
+          scores.push_back(std::move(score));
+        }
         return {};
       },
       job));

@@ -5,11 +5,14 @@
 #include <vector>
 
 #include "coordinator/shell/database.h"
+#include "coordinator/shell/evaluation_numbers.h"
 #include "coordinator/shell/job_store.h"
 
 namespace warpsmith {
 
-Result<ClientReply> AnswerQuery(Database& database, const QueryStore& query);
+// A caller with many queries passes the same `cache` to all of them.
+Result<ClientReply> AnswerQuery(Database& database, const QueryStore& query,
+                                EvaluationNumbers* cache = nullptr);
 // Returns the candidate and the evaluation of the `Judged` step with this index in its episode.
 [[nodiscard]] Result<ArchivedKernel> ReadKernel(Database& database, JobId episode, uint32_t index);
 // Returns whether the step with this index is a cheat. `turn` counts the judged steps before

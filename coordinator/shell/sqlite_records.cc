@@ -45,6 +45,9 @@ std::string TrainingProgressJson(const RunChanged& record) {
   if (record.throughput) progress["throughput"] = ToJson(*record.throughput);
   if (record.shortened_prompts > 0) progress["shortened_prompts"] = record.shortened_prompts;
   if (record.skipped_samples > 0) progress["skipped_samples"] = record.skipped_samples;
+  if (!record.set_aside.empty()) progress["set_aside"] = ToJson(record.set_aside);
+  if (record.cheats > 0) progress["cheats"] = record.cheats;
+  if (record.monitor != RunMonitorState{}) progress["monitor"] = ToJson(record.monitor);
   return progress == nothing ? "" : JsonLine(progress);
 }
 
@@ -147,8 +150,8 @@ Status Write(Database& db, const DeviceModelPinned& record) {
 
 constexpr const char* kInsertEvaluation =
     "INSERT INTO evaluations (run, job, place, task, outcome, speedup, reward, step, "
-    "reward_version, turn, speedup_compile, candidate, evaluation) "
-    "VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, '', '')";
+    "reward_version, turn, speedup_compile, cheated, cut_off, candidate, evaluation) "
+    "VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, '', '')";
 
 Status Write(Database& db, const StepsAccepted& record) {
   EpisodeSummary done = record.before;
@@ -163,7 +166,8 @@ Status Write(Database& db, const StepsAccepted& record) {
     RETURN_IF_ERROR(db.Run(kInsertEvaluation, record.id.run.value(), record.job.value(), place,
                            record.task.value(), OutcomeName(outcome), SpeedupOf(outcome),
                            judged->reward, done.newest.step, judged->reward_version,
-                           done.generations - 1, SpeedupOverCompile(outcome)));
+                           done.generations - 1, SpeedupOverCompile(outcome), HasCheated(*judged),
+                           judged->cut_off));
   }
   RETURN_IF_ERROR(WriteValidationSamples(db, record));
   return db.Run(

@@ -232,6 +232,12 @@ Status ReadRuns(Database& db, Snapshot& snapshot) {
           (void)FromJson(progress["shortened_prompts"], run.changed.shortened_prompts);
         if (progress.contains("skipped_samples"))
           (void)FromJson(progress["skipped_samples"], run.changed.skipped_samples);
+        if (progress.contains("set_aside"))
+          (void)FromJson(progress["set_aside"], run.changed.set_aside);
+        if (progress.contains("cheats")) (void)FromJson(progress["cheats"], run.changed.cheats);
+        if (RunMonitorState monitor;
+            progress.contains("monitor") && FromJson(progress["monitor"], monitor))
+          run.changed.monitor = std::move(monitor);
         (void)FromJson(progress, run.changed.supervised);
         snapshot.runs.push_back(std::move(run));
       }));

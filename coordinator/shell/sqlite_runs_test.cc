@@ -168,7 +168,10 @@ TEST_F(StoredRunsTest, ARunsStepsWithoutAGradientSurviveARestart) {
 
 TEST_F(StoredRunsTest, ARunsShortenedPromptsAndSkippedSamplesSurviveARestart) {
   PutRun(kFirst, 1);
-  Write({RunChanged{.run = kFirst, .shortened_prompts = 5, .skipped_samples = 3}});
+  Write({RunChanged{.run = kFirst,
+                    .shortened_prompts = 5,
+                    .skipped_samples = 3,
+                    .set_aside = {{SetAsideReason::kLateReply, 2, {"s/a"}, "late"}}}});
   StartAgreesWithTheModel();
 }
 

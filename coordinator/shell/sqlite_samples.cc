@@ -24,10 +24,15 @@ SELECT t.payload, t.checksum, t.run, t.grp, t.episode, t.job, jobs.task, t.oldes
 FROM trajectories AS t CROSS JOIN jobs ON jobs.job = t.job
 WHERE t.run = ?1 AND t.grp BETWEEN ?2 AND ?3 AND (t.grp != ?4 OR ?6 * (t.episode - ?5) > 0)
   AND substr(jobs.task, length(jobs.task) + 1 - length(?7)) = ?7
-  AND (?8 = '' OR jobs.episode IS NULL OR EXISTS (
-    SELECT 1 FROM evaluations AS e WHERE e.job = t.job AND e.place IS NOT NULL AND e.outcome = ?8))
+  AND substr(jobs.task, 1, length(?14)) = ?14
+  AND ((?8 = '' AND ?12 = 0 AND ?13 = 0) OR jobs.episode IS NULL OR EXISTS (
+    SELECT 1 FROM evaluations AS e WHERE e.job = t.job AND e.place IS NOT NULL
+      AND (?8 = '' OR e.outcome = ?8)
+      AND coalesce(e.cheated, 1) >= ?12 AND coalesce(e.cut_off, 0) >= ?13))
   AND (?9 < 0 OR coalesce(t.fate, 3) = ?9) AND (?10 < 0 OR t.trained_at_step = ?10)
 )sql";
+
+constexpr size_t kMaxCachedReports = 128;
 
 // Returns the value of `coalesce(fate, 3)` for the samples with this fate.
 int StoredFateOf(SampleFate fate) {
@@ -74,7 +79,8 @@ class TrainingSampleReader {
                              },
                              ask_.run.value(), low, high, last_group, last_episode,
                              ask_.newest_first ? -1 : 1, ask_.task, ask_.outcome,
-                             ask_.fate ? StoredFateOf(*ask_.fate) : -1, step, limit));
+                             ask_.fate ? StoredFateOf(*ask_.fate) : -1, step, limit,
+                             ask_.cheated ? 1 : 0, ask_.cut_off ? 1 : 0, ask_.suite));
     return rows == limit;
   }
 
@@ -100,9 +106,9 @@ class TrainingSampleReader {
     } else {
       RETURN_IF_ERROR(ReadTurns(row.Id(5), sample));
     }
+    if (entry.fate) RETURN_IF_ERROR(AddReport(entry.by, sample));
     if (!pager_.Wants(sample)) return {};
 
-    if (entry.fate) RETURN_IF_ERROR(AddReport(entry.by, sample));
     if (ask_.conversations && is_release01) {
       ConversationWriter writer(sample);
       for (const Step& step : whole.steps) writer.Add(step);
@@ -115,17 +121,28 @@ class TrainingSampleReader {
 
   Status ReadTurns(uint64_t job, TrainingSample& sample) {
     return db_.Each(
-        "SELECT turn, outcome, speedup, reward FROM evaluations "
+        "SELECT turn, outcome, speedup, reward, cheated, cut_off, place FROM evaluations "
         "WHERE job = ? AND place IS NOT NULL ORDER BY place",
-        [&](const Row& row) {
-          sample.turns.push_back(EvaluatedTurn(static_cast<uint32_t>(row.Int(0)), row.Text(1),
-                                               row.Real(2), row.Real(3)));
+        [&](const Row& row) -> Status {
+          SampleTurn turn = EvaluatedTurn(static_cast<uint32_t>(row.Int(0)), row.Text(1),
+                                          row.Real(2), row.Real(3));
+          turn.cheated = !row.Null(4) && row.Int(4) != 0;
+          turn.cut_off = !row.Null(5) && row.Int(5) != 0;
+          if (row.Null(4)) {
+            ASSIGN_OR_RETURN(turn.cheated,
+                             ReadCheated(db_, JobId(job), static_cast<uint32_t>(row.Int(6)),
+                                         static_cast<uint32_t>(sample.turns.size()), turn.outcome));
+          }
+          sample.turns.push_back(std::move(turn));
+          return {};
         },
         job);
   }
 
   // A damaged report leaves the advantages unknown.
   Status AddReport(const PolicyVersion& version, TrainingSample& sample) {
+    // A filter may pass over all steps of a long run.
+    if (reports_.size() > kMaxCachedReports) reports_.clear();
     const auto [report, is_new] = reports_.try_emplace(version);
     CheckpointDurable& step = report->second;
     const auto read = [&](const Row& row) -> Status {

@@ -116,6 +116,27 @@ class StoredSamplesTest : public testing::Test {
   uint64_t published_ = 0;
 };
 
+TEST_F(StoredSamplesTest, FiltersByCheatsCutOffRepliesSuiteTurnAndGradient) {
+  AddEpisode(2, 0, "smaller/add",
+             {Generation{.next = Candidate{"cheat"}},
+              Judged{.evaluation = {.outcome = Rejected{"", RejectionKind::kCheat}}},
+              Generation{.next = Candidate{""}, .stop = GenerationStop::kLength},
+              Judged{.evaluation = {.outcome = Rejected{"no code"}}, .cut_off = true}});
+  Write({CheckpointRecorded{{.run = run_, .version = {1, 2}, .groups_without_gradient = {2}}},
+         TrajectoryConsumed{run_, 4, Fate::kDropped, {1, 2}}});
+  EXPECT_EQ(Listed({.cheated = true}), "2/0 ");
+  EXPECT_EQ(Listed({.cut_off = true, .turn = 1}), "2/0 ");
+  EXPECT_EQ(Listed({.cut_off = true, .turn = 0}), "");
+  EXPECT_EQ(Listed({.cheated = true, .cut_off = true}), "");
+  EXPECT_EQ(Listed({.outcome = "correct", .turn = 0}), "0/0 1/1 ");
+  EXPECT_EQ(Listed({.suite = "small"}), "0/0 0/1 1/0 1/1 ");
+  EXPECT_EQ(Listed({.count = 1, .group_without_gradient = true}), "2/0 ");
+
+  // The rows of an earlier format lack both flags.
+  ASSERT_TRUE(ConnectToTestStore(home_.path())->Execute("UPDATE evaluations SET cheated = NULL"));
+  EXPECT_EQ(Listed({.cheated = true}), "2/0 ");
+}
+
 TEST_F(StoredSamplesTest, ASampleHasBothRewardsTheLearnersAdvantageAndItsFate) {
   const auto samples = Page({}).samples;
   ASSERT_EQ(samples.size(), 4U);

@@ -8,7 +8,7 @@ namespace warpsmith {
 
 // Raised with every change of a table. A file of an earlier format is brought to this one when it
 // is opened (kMigrations), one of a later format is refused; neither is ever misread.
-constexpr int kSchemaVersion = 15;
+constexpr int kSchemaVersion = 16;
 
 // Ids and places are 64-bit integers; states and fates are the numbers of their enums; payload
 // and evaluation are wire-encoded records. `ord` is the order of acceptance.
@@ -279,6 +279,12 @@ ALTER TABLE kernels ADD COLUMN tenant TEXT NOT NULL DEFAULT '';
 CREATE TABLE deleted_runs (run INTEGER PRIMARY KEY, tenant TEXT NOT NULL);
 )sql";
 
+// Both are NULL in the rows of earlier formats.
+constexpr const char* kTurnFlagColumns = R"sql(
+ALTER TABLE evaluations ADD COLUMN cheated INTEGER;
+ALTER TABLE evaluations ADD COLUMN cut_off INTEGER;
+)sql";
+
 // These statements make a new store.
 constexpr std::initializer_list<const char*> kAllTables = {kSchema,
                                                            kRecordTables,
@@ -294,7 +300,8 @@ constexpr std::initializer_list<const char*> kAllTables = {kSchema,
                                                            kValidationTable,
                                                            kValidationSampleTables,
                                                            kOwnerTables,
-                                                           kTenantColumns};
+                                                           kTenantColumns,
+                                                           kTurnFlagColumns};
 
 constexpr const char* kClaimColumns = R"sql(
 ALTER TABLE runs ADD COLUMN priority INTEGER NOT NULL DEFAULT 0;
@@ -349,6 +356,7 @@ constexpr std::initializer_list<const char*> kMigrations[] = {
      "ALTER TABLE runs ADD COLUMN supervised TEXT NOT NULL DEFAULT ''", kValidationSampleTables},
     {kOwnerTables},
     {kTenantColumns},
+    {kTurnFlagColumns},
 };
 static_assert(std::size(kMigrations) == kSchemaVersion - 1);
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -73,30 +75,40 @@ Result<ScoreList> ReadScores(Database& db, const std::string& tenant) {
 }
 
 Result<ScoreRow> ReadRunScores(Database& db, RunId run) {
-  std::vector<ProblemSamples> problems;
-  std::vector<EvaluationPoint> points;  // It holds one task at a time, because a run can be huge.
-  const auto finish_task = [&] {
-    std::ranges::move(SamplesOfRun(points), std::back_inserter(problems));
-    points.clear();
+  // A run can be huge, so only one task at a time has whole points.
+  struct Verdict {
+    uint64_t job;
+    double speedup;
+    const std::string* outcome;
+    bool compile_timeout;
   };
-  // Each episode is one job, so its job number identifies it without a join.
+  std::set<std::string> outcomes;
+  std::map<std::string, std::vector<Verdict>> by_task;
+  // The order of acceptance is that of the table's pages, so each page is read once.
   RETURN_IF_ERROR(db.Each(
-      "SELECT task, outcome, speedup, job, coalesce(place, -1) FROM evaluations WHERE run = ? "
-      "ORDER BY task",
+      "SELECT task, outcome, speedup, job, coalesce(place, -1) FROM evaluations "
+      "INDEXED BY evaluations_in_order WHERE run = ? ORDER BY ord",
       [&](const Row& row) -> Status {
-        TaskId task(row.Text(0));
-        if (!points.empty() && points.back().task != task) finish_task();
+        const std::string& outcome = *outcomes.insert(row.Text(1)).first;
         ASSIGN_OR_RETURN(const bool compile_timeout,
-                         ReadCompileTimeout(db, JobId(row.Id(3)), row.Int(4), row.Text(1)));
-        points.push_back({.task = std::move(task),
-                          .outcome = row.Text(1),
-                          .speedup = row.Real(2),
-                          .group = GroupId(row.Id(3)),
-                          .compile_timeout = compile_timeout});
+                         ReadCompileTimeout(db, JobId(row.Id(3)), row.Int(4), outcome));
+        by_task[row.Text(0)].push_back({row.Id(3), row.Real(2), &outcome, compile_timeout});
         return {};
       },
       run.value()));
-  finish_task();
+  std::vector<ProblemSamples> problems;
+  for (const auto& [task, verdicts] : by_task) {
+    std::vector<EvaluationPoint> points;
+    points.reserve(verdicts.size());
+    // Each episode is one job, so its job number identifies it without a join.
+    for (const Verdict& verdict : verdicts)
+      points.push_back({.task = TaskId(task),
+                        .outcome = *verdict.outcome,
+                        .speedup = verdict.speedup,
+                        .group = GroupId(verdict.job),
+                        .compile_timeout = verdict.compile_timeout});
+    std::ranges::move(SamplesOfRun(points), std::back_inserter(problems));
+  }
   return ScoreRowOf("", problems);
 }
 

@@ -32,9 +32,9 @@ class StoredPacksTest : public testing::Test {
     Write({added});
   }
   // Each of the first tasks gets an episode, and every second one a confirmation job.
-  void AddResults(RunId run, uint64_t tasks) {
+  void AddResults(RunId run, uint64_t tasks, uint64_t skipped = 0) {
     std::vector<Record> records;
-    for (uint64_t i = 0; i < tasks; ++i) {
+    for (uint64_t i = skipped; i < tasks; ++i) {
       const TaskId task("many/t" + std::to_string(i));
       const JobId job(++last_job);
       const TrajectoryId id{run, GroupId(i), 0};
@@ -52,7 +52,7 @@ class StoredPacksTest : public testing::Test {
   }
   ClientReply Ask(RunId run, ClientRequest request) {
     const QueryStore query{ClientId("c"), {1, std::move(request)}, {.run = run}};
-    ClientReply reply = *AnswerQuery(*Connect(), query);
+    ClientReply reply = *AnswerQuery(*Connect(), query, &numbers);
     EXPECT_EQ(reply, image.Query(query));
     return reply;
   }
@@ -72,6 +72,7 @@ class StoredPacksTest : public testing::Test {
   const RunId second{2};
   TempDirectory home = *TempDirectory::Make("stored_packs");
   StoreImage image{"model"};
+  EvaluationNumbers numbers;
   uint64_t last_job = 0;
 };
 
@@ -135,6 +136,71 @@ TEST_F(StoredPacksTest, PagesOfBestKernelsAddUpToTheWholeTable) {
   EXPECT_EQ(rows, whole.rows);
   ASSERT_TRUE(Connect()->Execute("UPDATE jobs SET task = NULL WHERE finalist_of IS NOT NULL"));
   EXPECT_EQ(std::get<BestTable>(Ask(first, GetBest{first})), whole) << "as format 10 stored them";
+}
+
+TEST_F(StoredPacksTest, AHeadlineNeedsAtMostOneRow) {
+  AddRun(first, RunOfManyTasks(20));
+  AddResults(first, 1);
+  const auto rows = [&](const GetBest& ask) { return std::get<BestTable>(Ask(first, ask)).rows; };
+  EXPECT_TRUE(rows({.run = first, .if_confirmed = true}).empty());
+  AddResults(first, 10, 1);
+  const std::vector<BestRow> all = rows({.run = first, .if_confirmed = true});
+  ASSERT_EQ(all.size(), 10U);
+  EXPECT_EQ(rows({.run = first, .task = all[3].task}), std::vector{all[3]});
+  EXPECT_TRUE(rows({.run = first, .task = TaskId("many/t15")}).empty());
+}
+
+// Ask compares every answer with the model's.
+TEST_F(StoredPacksTest, NumbersStayRightWhileInterleavedRunsGrow) {
+  AddRun(first, RunOfManyTasks(200));
+  AddRun(second, RunOfManyTasks(200));
+  constexpr uint64_t kStride = EvaluationNumbers::kStride;
+  for (uint64_t tasks = 50; tasks <= 150; tasks += 50) {
+    for (const RunId run : {first, second}) {
+      AddResults(run, tasks, tasks - 50);
+      EXPECT_EQ(std::get<BestTable>(Ask(run, GetBest{run})).rows.size(), tasks);
+      for (const uint64_t number : {kStride - 1, kStride, kStride + 1, 2 * kStride, 2 * tasks,
+                                    (2 * tasks) + 1, uint64_t{UINT32_MAX}}) {
+        EXPECT_EQ(std::holds_alternative<JudgedCandidate>(Ask(run, GetEvaluation{run, number})),
+                  number <= 2 * tasks);
+        Ask(run, GetHistory{run, number, 2});
+      }
+    }
+  }
+}
+
+TEST_F(StoredPacksTest, PagesOfEvaluationsHoldEachEvaluationAndTaskOnce) {
+  AddRun(first, RunOfManyTasks(200));
+  AddResults(first, 10);
+  uint64_t number = 0;
+  for (RunEvaluations page{.more = true}; page.more;) {
+    page = std::get<RunEvaluations>(Ask(first, GetRunEvaluations{first, page.next, 4}));
+    EXPECT_EQ(page.tasks.size(), 2U);
+    for (const NumberedEvaluation& one : page.evaluations) {
+      EXPECT_EQ(one.number, ++number);
+      const auto task = std::ranges::find(page.tasks, one.point.task, &Task::id);
+      ASSERT_NE(task, page.tasks.end());
+      EXPECT_EQ(Ask(first, GetEvaluation{first, number}),
+                ClientReply(JudgedCandidate{one.evaluation, one.candidate, *task, one.calls,
+                                            one.generation}));
+    }
+  }
+  EXPECT_EQ(number, 20U);
+  EXPECT_EQ(Ask(first, GetRunEvaluations{first, 99}), ClientReply(RunEvaluations{.next = 99}));
+}
+
+TEST_F(StoredPacksTest, ADamagedEvaluationEndsItsPage) {
+  AddRun(first, RunOfManyTasks(3));
+  AddResults(first, 3);
+  ASSERT_TRUE(Connect()->Execute("UPDATE records SET size = size + 1 WHERE job = 2"));
+  const auto page = [&](uint64_t skipped) {
+    const GetRunEvaluations request{first, skipped};
+    return AnswerQuery(*Connect(), {ClientId("c"), {1, request}, {.run = first}});
+  };
+  const auto before = std::get<RunEvaluations>(*page(0));
+  EXPECT_EQ(before.evaluations.size(), 2U);
+  EXPECT_TRUE(before.more);
+  EXPECT_EQ(page(before.next).error().code, ErrorCode::kCorrupt);
 }
 
 TEST_F(StoredPacksTest, ADamagedPackIsReportedAndTheNextUploadRepairsIt) {

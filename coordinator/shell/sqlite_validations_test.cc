@@ -184,6 +184,7 @@ TEST_F(StoredValidationTest, ARoundOfFormat12KeepsItsScoresAndHasNoEstimatesOrSa
   ASSERT_TRUE(Connect()->Execute(
       "DROP TRIGGER validation_figures_gone; DROP TABLE validation_figures; "
       "DROP TABLE validation_samples; ALTER TABLE evaluations DROP COLUMN speedup_compile; "
+      "ALTER TABLE evaluations DROP COLUMN cheated; ALTER TABLE evaluations DROP COLUMN cut_off; "
       "ALTER TABLE validations DROP COLUMN compile_timed_evaluations; "
       "ALTER TABLE runs DROP COLUMN supervised; ALTER TABLE runs DROP COLUMN owner; "
       "ALTER TABLE jobs DROP COLUMN tenant; DROP TABLE gpu_time; DROP TABLE outgoing; "

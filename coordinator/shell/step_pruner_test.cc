@@ -266,6 +266,12 @@ TEST_F(StepPrunerTest, NamesTheSettingWhenAPrunedEvaluationIsRequested) {
   EXPECT_THAT(reply.error().message, testing::HasSubstr("keep_store_mb"));
 }
 
+TEST_F(StepPrunerTest, APageOfEvaluationsCountsThePrunedOnes) {
+  Overflow();
+  const auto page = std::get<RunEvaluations>(*Ask(GetRunEvaluations{run_, 10, 1}));
+  EXPECT_EQ(page, (RunEvaluations{.deleted = 1, .next = 11, .more = true}));
+}
+
 // A learner that falls back to an older checkpoint reads consumed episodes again.
 TEST_F(StepPrunerTest, APrunedEpisodeDoesNotBlockTheStream) {
   Overflow();

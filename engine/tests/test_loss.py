@@ -4,7 +4,7 @@ import pytest
 import torch
 from test_train_support import SETTINGS, autograd_loss, loss_library
 
-from warpsmith_engine.train.loss import TOTALS, Loss, Tokens
+from warpsmith_engine.train.loss import TOTALS, Loss, Replies, Tokens, reply_rows
 from warpsmith_engine.train.protocol import Settings
 
 
@@ -54,6 +54,33 @@ def test_gradients_equal_autograd(seed: int, kl: float, bonus: float, likelihood
         },
         abs=1e-5,
     )
+
+
+@pytest.mark.parametrize("name", ["gspo", "cispo"])
+def test_gspo_and_cispo_equal_autograd(name: str) -> None:
+    """tests/full/adapters/trl_losses.py compares both with TRL."""
+    settings = Settings(**SETTINGS | {"loss": name, "clip_low": 0.1, "clip_high": 0.1})
+    replies, length = 30, 7
+    now = torch.rand(replies, length, dtype=torch.float64).log().requires_grad_()
+    proximal = now.detach() + 0.4 * torch.randn_like(now)
+    behaviour = proximal + torch.randn_like(now)
+    advantage = torch.randn(replies, 1, dtype=torch.float64).expand_as(now)
+    weight = (proximal - behaviour).exp().clamp(max=settings.importance_cap)
+    if name == "gspo":
+        ratio = (now - proximal).mean(1, keepdim=True).exp()
+        objective = torch.minimum(ratio * advantage, ratio.clamp(0.9, 1.1) * advantage)
+    else:
+        objective = (now - proximal).exp().clamp(max=1.1).detach() * advantage * now
+    expected = -(weight * objective).mean()
+    (gradient,) = torch.autograd.grad(expected, now)
+
+    columns = (now, proximal, behaviour, proximal, advantage, proximal)
+    tokens = Tokens(*(each.detach().flatten().requires_grad_() for each in columns))
+    rows = reply_rows(settings, torch.full((replies,), length), *tokens[:3])
+    totals = Loss(loss_library()).backward(settings, now.numel(), tokens, Replies(rows, replies))
+    torch.testing.assert_close(totals[0], expected.detach())
+    torch.testing.assert_close(tokens.now.grad, gradient.flatten())
+    assert totals[TOTALS.index("clip_fraction")] > 0.1
 
 
 def test_value_gradients_equal_autograd() -> None:

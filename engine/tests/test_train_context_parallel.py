@@ -17,7 +17,7 @@ def pair():
         yield running
 
 
-def assert_same_gradients(base, folder, ranks, context_parallel, batch=BATCH, **fields):
+def assert_same_gradients(base, folder, ranks, context_parallel, batch=BATCH, loss="ppo", **fields):
     """The single rank runs one generation per pass. Returns the sharing ranks' client."""
     alone, shared = Client(base, folder), Client(base, folder, ranks.execute)
     values = VALUES if fields.get("critic") else ()
@@ -30,7 +30,7 @@ def assert_same_gradients(base, folder, ranks, context_parallel, batch=BATCH, **
     torch.testing.assert_close(shared.log_probs(batch), alone.log_probs(batch), rtol=0, atol=2e-5)
     if values:
         torch.testing.assert_close(shared.values(VALUES), alone.values(VALUES), rtol=0, atol=1e-5)
-    settings = {"values": values, "kl": 0.1, "entropy": 0.01, "max_grad_norm": 0}
+    settings = {"values": values, "kl": 0.1, "entropy": 0.01, "max_grad_norm": 0, "loss": loss}
     expected = alone.update(batch, micro_batch_tokens=1, **settings)
     metrics = shared.update(batch, micro_batch_tokens=40, **settings)
     for name in ("loss", "reference_kl", "value_loss", "tokens"):
@@ -101,3 +101,8 @@ def test_ranks_recover_from_a_failed_test_of_packing(pair, tiny_base, tmp_path, 
     # StableLM's layers drop the keyword arguments that describe a packed row.
     base = make_base(tiny_base, tmp_path / "base", "stablelm")
     assert_same_gradients(base, tmp_path, pair, 1, full=full)
+
+
+@pytest.mark.parametrize("context_parallel", [1, 2])
+def test_gspo_averages_over_whole_replies_of_all_ranks(tiny_base, tmp_path, pair, context_parallel):
+    assert_same_gradients(tiny_base, tmp_path, pair, context_parallel, loss="gspo")

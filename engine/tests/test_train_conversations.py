@@ -196,10 +196,26 @@ def test_bad_rows_are_skipped_with_their_place_and_problem(tiny_base, tmp_path):
     assert len(reply["conversations"]) == 13
     problems = dict(each.split(": ", 1) for each in reply["skipped"])
     assert "not valid JSON" in problems[f"{path}:26"]
+    counts = {each["reason"]: each["count"] for each in reply["set_aside"]}
+    assert counts.keys() == {"malformed_row", "row_rejected_by_template"}
+    assert sum(counts.values()) == 13
+    assert all(each["example"] in reply["skipped"] for each in reply["set_aside"])
     for number, problem in enumerate(bad, 1):
         assert problem in problems[f"{path}:{number}"]
     error = client.post("/conversations", 400, **request | {"path": str(tmp_path / "absent")})
     assert "on the learner's machine" in error["error"]
+
+
+def test_a_row_that_cannot_be_read_costs_only_itself(tmp_path, monkeypatch):
+    monkeypatch.setattr(conversation_files, "MAX_JSON_BYTES", 200)
+    write_lines(tmp_path / "a.jsonl", [*numbered(9), {"text": "x" * 999}, *numbered(9, 9)])
+    texts = pa.array([b"good", b"\xff"]).view(pa.string())
+    pq.write_table(pa.table({"prompt": texts, "completion": texts}), tmp_path / "b.parquet")
+    rows = ConversationFiles(tmp_path, 1).read(0, 21)
+    problems = {row.place.removeprefix(f"{tmp_path}/"): row.problem for row in rows if row.problem}
+    assert problems.keys() == {"a.jsonl:10", "b.parquet: row 2"}
+    assert "the line exceeds" in problems["a.jsonl:10"]
+    assert len([row.parse() for row in rows if not row.problem]) == 19
 
 
 def test_each_pass_has_every_row_once_and_resumes_anywhere(tmp_path, monkeypatch):

@@ -166,6 +166,34 @@ def test_episodes_outside_the_mismatch_bounds_are_rejected(
     assert_same_training(actual, client.tensors())
 
 
+@pytest.mark.parametrize(
+    ("error", "fresh", "minibatches"), [(3, True, 1), (3, True, 2), (20, False, 1)]
+)
+def test_one_spoiled_episode_is_left_out_and_most_are_refused(
+    client: Client, error: float, fresh: bool, minibatches: int
+) -> None:
+    def sampled(spoiled: range) -> list[Json]:
+        samples = [
+            each | {"log_probs": client.log_probs([each]).tolist(), "fresh": fresh}
+            for each in SAMPLES
+        ]
+        for each in samples:
+            each["log_probs"][0] -= error * (each["episode"] in spoiled)
+        return samples
+
+    samples = sampled(range(5, 6))
+    if fresh:
+        assert "max_sampler_gap" in client.update_merged(sampled(range(4)), status=400)["error"]
+    metrics = client.update_merged(samples, minibatches=minibatches)
+    assert metrics["rejected_replies"] == places_of([each["episode"] == 5 for each in samples])
+    assert metrics["sampler_gap"] < 1e-4
+    if minibatches == 1:
+        actual = client.tensors()
+        client.load(critic=True)
+        client.update_merged([each for each in samples if each["episode"] != 5])
+        assert_same_training(actual, client.tensors())
+
+
 def test_step_whose_episodes_are_all_rejected_makes_no_update(client: Client) -> None:
     metrics = client.update_merged(SAMPLES, mismatch_min_ratio=1, mismatch_max_ratio=1, kl=0.1)
     assert (metrics["step"], metrics["updates"], metrics["tokens"]) == (1, 0, 0)

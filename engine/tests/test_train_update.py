@@ -225,7 +225,7 @@ def test_sampler_gap_counts_fresh_samples_and_refuses_a_large_one(client: Client
     shifted = (client.log_probs(BATCH[:1]) - 0.25).tolist()
     batch = [BATCH[0] | {"log_probs": shifted, "fresh": True}, *BATCH[1:]]
     before = client.tensors()
-    assert "max_sampler_gap" in client.update(batch, 400, max_sampler_gap=0.2)["error"]
+    assert "max_sampler_gap" in client.update(batch[:1], 400, max_sampler_gap=0.2)["error"]
     assert_equal_bits(client.tensors(), before)
     assert client.update(batch, max_sampler_gap=0.3)["sampler_gap"] == pytest.approx(0.25, abs=1e-5)
     assert client.update(BATCH)["sampler_gap"] == 0

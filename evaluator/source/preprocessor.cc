@@ -183,7 +183,9 @@ class Preprocessor {
     }
     if (!name) return files_.SyntaxError(line, "#include needs \"name\" or <name>");
     if (const auto own = files_.Find(*name, file)) {
-      if (depth == kMaxIncludeDepth) return files_.SyntaxError(line, "includes nest too deeply");
+      if (depth == kMaxIncludeDepth)
+        return files_.SyntaxError(
+            line, fmt::format("includes nest too deeply; at most {} levels are allowed", depth));
       return once_[*own] ? Status() : ReadFile(*own, depth + 1);
     }
     if (unit_.headers.size() == kMaxHeaderUses)

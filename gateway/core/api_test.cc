@@ -221,6 +221,8 @@ TEST_F(Gateway, ListsJobsAndScores) {
   };
   EXPECT_EQ(JsonOf(Ask("GET", "/v1/jobs?before=7&score=a%2Fb"))["more"], true);
   EXPECT_EQ(talk.asked.back(), ClientRequest(ListJobs{JobId(7), "a/b"}));
+  Ask("GET", "/v1/jobs?skip_queries=1");
+  EXPECT_EQ(talk.asked.back(), ClientRequest(ListJobs{.skip_queries = true}));
   EXPECT_EQ(Ask("GET", "/v1/jobs?before=last").status, 400);
   EXPECT_EQ(JsonOf(Ask("GET", "/v1/jobs/3?sources=1"))["results"][1][0]["label"],
             "timeout(verify)");
@@ -259,6 +261,13 @@ TEST_F(Gateway, ListsARunsSamplesWithItsFilters) {
                                                                 .after = SampleId{GroupId(4), 5},
                                                                 .count = 6,
                                                                 .conversations = true}));
+  Ask("GET", "/v1/runs/2/samples?suite=a&cheated=1&cut_off=1&turn=0&group_without_gradient=1");
+  EXPECT_EQ(talk.asked.back(), ClientRequest(GetTrainingSamples{.run = RunId(2),
+                                                                .suite = "a",
+                                                                .cheated = true,
+                                                                .cut_off = true,
+                                                                .turn = 0,
+                                                                .group_without_gradient = true}));
   for (const std::string query : {"fate=good", "after=4", "step=-1", "episode=4294967296"})
     EXPECT_EQ(Ask("GET", "/v1/runs/2/samples?" + query).status, 400) << query;
 }

@@ -22,10 +22,12 @@ namespace {
 // Parses a member of the request that holds JSON as text.
 template <typename T>
 Result<T> ReadEmbedded(const std::string& member, const std::string& text) {
-  const Result<Json> json = ReadJson(text);
-  if (!json) return Wrap(json.error(), member);
+  ASSIGN_OR_RETURN(const Json json, ReadRequestJson(text, member));
+  if (json.is_array() && json.size() > kMaxSteps)
+    return Fail(ErrorCode::kInvalidInput,
+                fmt::format("{} has more than {} steps", member, kMaxSteps));
   T value;
-  RETURN_IF_ERROR(PartFromJson(*json, member, value));
+  RETURN_IF_ERROR(PartFromJson(json, member, value));
   return value;
 }
 

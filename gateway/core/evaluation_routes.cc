@@ -5,6 +5,7 @@
 
 #include "common/model/candidates/edits.h"
 #include "common/model/devices/device_kind.h"
+#include "common/model/messages/job_keys.h"
 #include "common/model/rewards/reward_formula.h"
 #include "common/model/tensors/tolerance.h"
 #include "common/suite/launcher_signature.h"
@@ -144,6 +145,7 @@ Result<ExchangePtr> Evaluate(const Call& call) {
   if (!wanted.suite.empty()) wanted.suite_digest = Sha256Hex(std::exchange(wanted.suite, {}));
   std::string key =
       KeyOf(call, wanted.suite_digest.empty() ? call.request.body : MeaningText(wanted));
+  if (wanted.query != TaskQuery::kNone) key.insert(0, kQueryKeyPrefix);
   if (wanted.replies)
     for (std::string& reply : wanted.candidates) reply = CandidateAfterEdits(reply);
   Submission submission{.like = {.job = {.task = std::move(task),

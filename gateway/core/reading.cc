@@ -4,14 +4,13 @@
 #include <charconv>
 
 #include "common/base/text.h"
+#include "common/wire/json_reader.h"
 
 namespace warpsmith {
 namespace {
 
 constexpr Duration kLongestPatience = std::chrono::minutes(10);
-constexpr int kDeepest = 64;  // what is nested deeper is no request, and could use up a stack
-
-struct TooDeep {};
+constexpr size_t kMaxRequestValues = 1'000'000;  // A value takes up to 30 times its text's memory.
 
 }  // namespace
 
@@ -38,18 +37,10 @@ std::map<std::string, std::string, std::less<>> ReadQuery(std::string_view text)
   return query;
 }
 
-Result<Json> ReadJson(std::string_view text) {
-  try {
-    return Json::parse(text, [](int depth, Json::parse_event_t, Json&) {
-      if (depth > kDeepest) throw TooDeep{};
-      return true;
-    });
-  } catch (const TooDeep&) {
-    return Fail(ErrorCode::kInvalidInput,
-                "the body is nested deeper than " + std::to_string(kDeepest) + " levels");
-  } catch (const Json::exception& error) {
-    return Fail(ErrorCode::kInvalidInput, std::string("the body is not JSON: ") + error.what());
-  }
+Result<Json> ReadRequestJson(std::string_view text, const std::string& name) {
+  Result<Json> json = ReadJson(text, {.max_values = kMaxRequestValues});
+  if (!json) return Fail(ErrorCode::kInvalidInput, name + " " + json.error().message);
+  return json;
 }
 
 Result<uint64_t> ReadNumber(const std::map<std::string, std::string, std::less<>>& words,

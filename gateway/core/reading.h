@@ -15,8 +15,8 @@ namespace warpsmith {
 std::string Decoded(std::string_view text);
 std::map<std::string, std::string, std::less<>> ReadQuery(std::string_view text);
 
-// The text as JSON. kInvalidInput says where it ends to be that.
-Result<Json> ReadJson(std::string_view text);
+// Parses a body, or a member that holds JSON as text. kInvalidInput starts with `name`.
+[[nodiscard]] Result<Json> ReadRequestJson(std::string_view text, const std::string& name);
 
 // A number in a query or a path. kInvalidInput where it is none, `fallback` where it is missing.
 Result<uint64_t> ReadNumber(const std::map<std::string, std::string, std::less<>>& words,
@@ -29,7 +29,7 @@ Duration ReadPatience(std::string_view prefer);
 // something.
 template <typename Record>
 Result<Record> ReadBody(const Call& call) {
-  ASSIGN_OR_RETURN(const Json json, ReadJson(call.request.body));
+  ASSIGN_OR_RETURN(const Json json, ReadRequestJson(call.request.body, "the body"));
   Record record;
   std::string names;
   std::map<std::string, bool> known;

@@ -9,6 +9,7 @@
 
 #include "common/client/json.h"
 #include "common/runtime/sha256.h"
+#include "common/wire/json_text.h"
 #include "gateway/core/asking.h"
 #include "gateway/core/reading.h"
 #include "gateway/core/routes.h"
@@ -23,11 +24,13 @@ struct AsItIs {
 };
 
 template <typename T>
-Json JsonOf(T shown) {
+std::string JsonBodyOf(const T& shown) {
   if constexpr (std::is_same_v<T, Json>)  // the view has made it
-    return shown;
+    return JsonLine(shown);
+  else if constexpr (requires { RecordOf<T>::kName; })
+    return RecordJsonLine(shown);
   else
-    return ToJson(shown);
+    return JsonLine(ToJson(shown));
 }
 
 inline bool WantsStream(const HttpRequest& request) {
@@ -45,7 +48,7 @@ Route Asks(Route route, Ask ask, View view = {}) {
     const auto show = [view](Result<ClientReply> answer) -> HttpReply {
       auto reply = TakeAs<Reply>(answer);
       if (!reply) return Problem(reply.error());
-      return {.body = JsonLine(JsonOf(view(std::move(*reply))))};
+      return {.body = JsonBodyOf(view(std::move(*reply)))};
     };
     return (streams && WantsStream(call.request) ? AskAgain : AskOnce)(std::move(request), show);
   };

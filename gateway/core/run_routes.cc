@@ -45,6 +45,14 @@ Result<GetBest> ReadBestPage(const Call& call) {
   ASSIGN_OR_RETURN(GetBest request, AboutRun<GetBest>(call));
   ASSIGN_OR_RETURN(request.count, ReadPageSize(call));
   request.after = TaskId(QueryText(call, "after"));
+  request.task = TaskId(QueryText(call, "task"));
+  return request;
+}
+
+Result<GetRunEvaluations> ReadEvaluationPage(const Call& call) {
+  ASSIGN_OR_RETURN(GetRunEvaluations request, AboutRun<GetRunEvaluations>(call));
+  ASSIGN_OR_RETURN(request.first, ReadNumber(call.query, "first", 0));
+  ASSIGN_OR_RETURN(request.count, ReadPageSize(call));
   return request;
 }
 
@@ -75,6 +83,7 @@ Result<GetTrainingSamples> ReadTrainingSamplePage(const Call& call) {
   ASSIGN_OR_RETURN(GetTrainingSamples request, AboutRun<GetTrainingSamples>(call));
   const auto text = std::bind_front(QueryText, std::cref(call));
   request.task = text("task");
+  request.suite = text("suite");
   request.outcome = text("outcome");
   request.fate = ParseWord<SampleFate>(text("fate"));
   if (!request.fate && !text("fate").empty())
@@ -83,6 +92,13 @@ Result<GetTrainingSamples> ReadTrainingSamplePage(const Call& call) {
   RETURN_IF_ERROR(ReadSampleFilter(call, "step", request.step));
   RETURN_IF_ERROR(ReadSampleFilter(call, "group", request.group));
   RETURN_IF_ERROR(ReadSampleFilter(call, "episode", request.episode));
+  RETURN_IF_ERROR(ReadSampleFilter(call, "turn", request.turn));
+  for (const auto& [name, wanted] :
+       {std::pair("cheated", &request.cheated), std::pair("cut_off", &request.cut_off),
+        std::pair("group_without_gradient", &request.group_without_gradient)}) {
+    ASSIGN_OR_RETURN(const uint64_t given, ReadNumber(call.query, name, 0));
+    *wanted = given > 0;
+  }
   if (const std::string after = text("after"); !after.empty()) {
     const size_t slash = std::min(after.find('/'), after.size());
     const auto group = ParseWhole<uint64_t>(after.substr(0, slash));
@@ -124,6 +140,13 @@ Json JudgedCandidateJson(const JudgedCandidate& judged) {
   return json;
 }
 
+Json RunEvaluationsJson(const RunEvaluations& page) {
+  Json json = ToJson(page);
+  for (size_t i = 0; i < page.tasks.size(); ++i)
+    json["tasks"][i]["launcher_signature"] = LauncherSignature(page.tasks[i]);
+  return json;
+}
+
 }  // namespace
 
 std::vector<Route> RoutesOfJobsAndScores() {
@@ -133,13 +156,17 @@ std::vector<Route> RoutesOfJobsAndScores() {
            .path = "/v1/jobs",
            .name = "list_jobs",
            .about = "Lists the evaluation jobs that have ended, newest first, in pages.",
-           .parameters =
-               {{"before", "query", kCount, "the number of the previous page's last job"},
-                {"score", "query", {{"type", "string"}}, "only the jobs of this score"},
-                {"tenant", "query", {{"type", "string"}}, "only the jobs of this tenant"}}},
+           .parameters = {{"before", "query", kCount, "the number of the previous page's last job"},
+                          {"score", "query", {{"type", "string"}}, "only the jobs of this score"},
+                          {"tenant", "query", {{"type", "string"}}, "only the jobs of this tenant"},
+                          {"skip_queries", "query", kCount, "1: without the queries about tasks"}}},
           [](const Call& call) -> Result<ListJobs> {
             ASSIGN_OR_RETURN(const uint64_t before, ReadNumber(call.query, "before", 0));
-            return ListJobs{JobId(before), QueryText(call, "score"), QueryText(call, "tenant")};
+            ASSIGN_OR_RETURN(const uint64_t skip, ReadNumber(call.query, "skip_queries", 0));
+            return ListJobs{.before = JobId(before),
+                            .score = QueryText(call, "score"),
+                            .tenant = QueryText(call, "tenant"),
+                            .skip_queries = skip > 0};
           }),
       Asks<JobStatus>(
           {.method = "GET",
@@ -201,7 +228,8 @@ std::vector<Route> RoutesOfRuns() {
                            "query",
                            {{"type", "string"}},
                            "the task of the previous page's last row"},
-                          {"count", "query", kCount, "the most rows; 0: all"}}},
+                          {"count", "query", kCount, "the most rows; 0: all"},
+                          {"task", "query", {{"type", "string"}}, "only this `suite/task`"}}},
           ReadBestPage),
       Asks<Leaderboard>(
           {.method = "GET",
@@ -243,6 +271,11 @@ std::vector<Route> RoutesOfRuns() {
            .parameters =
                {{"task", "query", {{"type", "string"}}, "`suite/task`, or the task's name alone"},
                 {"outcome", "query", {{"type", "string"}}, "the outcome of at least one turn"},
+                {"cheated", "query", kCount, "1: that turn was caught cheating"},
+                {"cut_off", "query", kCount, "1: that turn reached the token limit"},
+                {"turn", "query", kCount, "that turn's index among the evaluated ones, from 0"},
+                {"suite", "query", {{"type", "string"}}, "only this suite"},
+                {"group_without_gradient", "query", kCount, "1: its group gave no gradient"},
                 {"fate", "query", {{"type", "string"}}, "such as `trained`, `stale` or `dropped`"},
                 {"step", "query", kCount, "the step that trained on or discarded the episode"},
                 {"group", "query", kCount, "only this group"},
@@ -260,6 +293,15 @@ std::vector<Route> RoutesOfRuns() {
                     "episodes are paginated, and the last page is empty.",
            .parameters = {{"first", "query", kCount, "index of the first step, from 0"}}},
           ReadEpisode, StepsJson),
+      Asks<RunEvaluations>(
+          {.method = "GET",
+           .path = "/v1/runs/{run}/evaluations",
+           .name = "list_run_evaluations",
+           .about = "Lists a run's evaluations with their candidates and tasks. A client reads "
+                    "pages until `more` is false.",
+           .parameters = {{"first", "query", kCount, "the `next` of the previous page"},
+                          {"count", "query", kCount, "the most evaluations; 0: a full page"}}},
+          ReadEvaluationPage, RunEvaluationsJson),
       Asks<JudgedCandidate>(
           {.method = "GET",
            .path = "/v1/runs/{run}/evaluations/{number}",

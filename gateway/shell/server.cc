@@ -60,6 +60,14 @@ HttpRequest Plain(http::request<http::string_body>&& from) {
   return request;
 }
 
+// The parser's own limit does not count the fields that arrive with the request's first line.
+size_t BytesOfFields(const http::fields& fields) {
+  size_t bytes = std::string_view("\r\n").size();
+  for (const auto& field : fields)
+    bytes += field.name_string().size() + field.value().size() + std::string_view(": \r\n").size();
+  return bytes;
+}
+
 // What to say to bytes that are no request of ours.
 HttpReply Misread(const error_code& error, uint64_t most_body) {
   if (error == http::error::body_limit)
@@ -170,6 +178,8 @@ class Server::Parts {
       parser.header_limit(kMostHeaderBytes);
       parser.body_limit(settings_.most_body_bytes);
       error = co_await stream.ReadHeader(parser);
+      if (!error && BytesOfFields(parser.get()) > kMostHeaderBytes)
+        error = http::error::header_limit;
       // Nobody's body is read, or kept, before his token is known.
       if (!error && (is_other_user || !parser.is_done())) {
         if (auto stranger = is_other_user ? OnlyForOwner() : WhyNoBody(parser.get())) {

@@ -26,14 +26,13 @@ StepReport ReportOfBatch(std::span<const Trajectory> batch, uint64_t step) {
   return report;
 }
 
-void AppendScores(const Trajectory& episode, std::vector<TurnScore>& turns) {
-  for (const TurnScore& turn : ScoresOfEpisode(episode)) turns.push_back(turn);
-}
-
-void IncludeDroppedTurns(std::span<const Trajectory> batch, std::vector<TurnScore> dropped,
+void IncludeDroppedTurns(std::span<const Trajectory> batch, std::span<const DroppedEpisode> dropped,
                          StepReport& report) {
-  std::vector<TurnScore> turns = std::move(dropped);
-  for (const Trajectory& trajectory : batch) AppendScores(trajectory, turns);
+  std::vector<TurnScore> turns;
+  for (const DroppedEpisode& episode : dropped)
+    turns.insert(turns.end(), episode.turns.begin(), episode.turns.end());
+  for (const Trajectory& trajectory : batch)
+    for (TurnScore& turn : ScoresOfEpisode(trajectory)) turns.push_back(std::move(turn));
   double rewarded = 0;
   double rewards = 0;
   double correct = 0;
@@ -48,6 +47,7 @@ void IncludeDroppedTurns(std::span<const Trajectory> batch, std::vector<TurnScor
     ++measured;
     speedups += turn.speedup;
   }
+  report.rewarded_turns = static_cast<int32_t>(rewarded);
   report.mean_reward = MeanOrZero(rewards, rewarded);
   report.pass_rate = MeanOrZero(correct, rewarded);
   report.mean_speedup = MeanOrZero(speedups, measured);

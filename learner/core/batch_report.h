@@ -3,9 +3,9 @@
 
 #include <cstdint>
 #include <span>
-#include <vector>
 
 #include "common/model/episodes/trajectory.h"
+#include "learner/core/step_rollouts.h"
 #include "schema/learner.h"
 
 namespace warpsmith {
@@ -14,12 +14,10 @@ namespace warpsmith {
 // `step` is the number of steps that the weights had before this batch.
 StepReport ReportOfBatch(std::span<const Trajectory> batch, uint64_t step);
 
-void AppendScores(const Trajectory& episode, std::vector<TurnScore>& turns);
-
 // Sets the report's mean reward, pass rate and mean speed-up to those of the batch together with
-// the `dropped` turns. Without its replaced groups, a batch would hide the tasks that the policy
+// the `dropped` episodes. Without its replaced groups, a batch would hide the tasks that the policy
 // always solves or always fails.
-void IncludeDroppedTurns(std::span<const Trajectory> batch, std::vector<TurnScore> dropped,
+void IncludeDroppedTurns(std::span<const Trajectory> batch, std::span<const DroppedEpisode> dropped,
                          StepReport& report);
 
 }  // namespace warpsmith

@@ -8,7 +8,6 @@
 #include "common/model/runs/discards.h"
 #include "common/model/runs/staleness.h"
 #include "learner/core/advantages.h"
-#include "learner/core/batch_report.h"
 
 namespace warpsmith {
 
@@ -62,7 +61,7 @@ void Batches::GiveUp(uint64_t seq, Fate fate) {
                                                              : ReplyTokensOf(trajectory.steps)};
   ++(fate == Fate::kStale ? count.stale : count.dropped);
   AddDiscards(std::move(count), discards_);
-  if (fate == Fate::kDropped) AppendScores(trajectory, dropped_turns_);
+  if (fate == Fate::kDropped) dropped_.push_back(AsDropped(trajectory));
   pending_.erase(seq);
 }
 
@@ -118,7 +117,7 @@ bool Batches::IsInTime(const EpisodeSummary& episode, const TrainedLine& line) c
          line.StepsBehind(episode.oldest) <= static_cast<uint64_t>(algorithm_.staleness);
 }
 
-bool Batches::AdmissionMayWait(const Groups& groups) const {
+bool Batches::AdmissionMayWait(const Groups& groups, uint64_t steps_left) const {
   std::map<GroupId, size_t> members = lost_;
   for (const auto& [id, numbers] : groups) members[id] += numbers.size();
   size_t counted = unreadable_, alone = 0;
@@ -129,7 +128,8 @@ bool Batches::AdmissionMayWait(const Groups& groups) const {
       ++alone;
   }
   counted += std::min(alone, unreadable_);  // which may have been their peers
-  const auto batches = static_cast<size_t>(std::min(algorithm_.staleness + 1, kMaxFinishedBatches));
+  const auto batches =
+      std::min<uint64_t>(std::min(algorithm_.staleness + 1, kMaxFinishedBatches), steps_left);
   const auto is_trainable = [&](const auto& group) { return order_.IsTrainable(group.first); };
   return !order_.AwaitsAnyGroup() && std::ranges::all_of(groups, is_trainable) &&
          counted >= batches * static_cast<size_t>(algorithm_.batch_episodes);
@@ -153,7 +153,7 @@ void Batches::Take(const std::vector<std::vector<uint64_t>>& groups, Batch& batc
   replaced_.clear();
   batch.replaced_groups = std::exchange(replaced_groups_, 0);
   batch.discards = std::exchange(discards_, {});
-  batch.dropped_turns = std::exchange(dropped_turns_, {});
+  batch.dropped = std::exchange(dropped_, {});
   batch.groups = std::exchange(gone_groups_, {});
   std::vector<uint64_t> numbers;
   for (const auto& group : groups) numbers.insert(numbers.end(), group.begin(), group.end());
@@ -167,7 +167,7 @@ void Batches::Take(const std::vector<std::vector<uint64_t>>& groups, Batch& batc
   }
 }
 
-std::optional<Batch> Batches::Cut(const TrainedLine& line) {
+std::optional<Batch> Batches::Cut(const TrainedLine& line, uint64_t steps_left) {
   const Groups groups = Sieve(line);
   const auto wanted = static_cast<size_t>(algorithm_.batch_episodes);
   std::vector<std::vector<uint64_t>> oldest;
@@ -180,7 +180,8 @@ std::optional<Batch> Batches::Cut(const TrainedLine& line) {
     taken += numbers.size();
     last = id;
   }
-  if (taken < wanted && (gone_.empty() || !AdmissionMayWait(groups))) return std::nullopt;
+  if (taken < wanted && (gone_.empty() || !AdmissionMayWait(groups, steps_left)))
+    return std::nullopt;
   if (!order_.MayOvertake(last, line.current().step, wanted,
                           [&](GroupId group) { return FinishedOf(groups, group); }))
     return std::nullopt;
@@ -204,6 +205,14 @@ std::optional<Batch> Batches::CutRest(const TrainedLine& line) {
   return batch;
 }
 
+std::optional<Batch> Batches::DropRest() {
+  if (pending() == 0) return std::nullopt;
+  while (!pending_.empty()) GiveUp(pending_.begin()->first, Fate::kDropped);
+  Batch batch;
+  Take({}, batch);
+  return batch;
+}
+
 std::optional<Batch> Batches::CutAgain(const std::vector<ConsumedTrajectory>& consumed) {
   if (!std::ranges::all_of(consumed, [&](const auto& one) { return IsKnown(one.publish_seq); }))
     return std::nullopt;
@@ -214,7 +223,7 @@ std::optional<Batch> Batches::CutAgain(const std::vector<ConsumedTrajectory>& co
     if (found && fate == Fate::kTrained)
       batch.trajectories.push_back(std::move(found.mapped().trajectory));
     if (found && fate == Fate::kDropped)
-      AppendScores(found.mapped().trajectory, batch.dropped_turns);
+      batch.dropped.push_back(AsDropped(found.mapped().trajectory));
     if (!found) {
       const uint64_t unreadable = seq;
       unreadable_ -= std::erase_if(

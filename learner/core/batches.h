@@ -32,6 +32,7 @@
 #include "learner/core/custom_rewards.h"
 #include "learner/core/group_order.h"
 #include "learner/core/group_signals.h"
+#include "learner/core/step_rollouts.h"
 #include "learner/core/watermark.h"
 #include "schema/learner.h"
 
@@ -68,9 +69,9 @@ struct Batch {
   std::vector<ConsumedTrajectory> consumed;
   int32_t replaced_groups = 0;
   std::vector<DiscardCount> discards = {};
-  std::vector<CustomScores> scores = {};      // A reward function gives one to each trajectory.
-  std::vector<TurnScore> dropped_turns = {};  // of the dropped trajectories in `consumed`
-  std::set<GroupId> groups = {};              // of `consumed`, whatever their fate
+  std::vector<CustomScores> scores = {};     // A reward function gives one to each trajectory.
+  std::vector<DroppedEpisode> dropped = {};  // the dropped trajectories in `consumed`
+  std::set<GroupId> groups = {};             // of `consumed`, whatever their fate
 };
 
 class Batches {
@@ -88,10 +89,13 @@ class Batches {
   void Close(uint64_t end_seq) { order_.Close(end_seq); }
 
   // The next batch, if there is enough for one. What it consumed is in the watermark from now on.
-  std::optional<Batch> Cut(const TrainedLine& line);
+  // The coordinator admits episodes for at most `steps_left` batches.
+  std::optional<Batch> Cut(const TrainedLine& line, uint64_t steps_left = UINT64_MAX);
   // Everything that is left, however little; nothing where no number waits. Its trajectories may be
   // empty with something consumed: then the policy stays and only the watermark moves.
   std::optional<Batch> CutRest(const TrainedLine& line);
+  // As CutRest, but it drops every trajectory, because the budget has no step left.
+  [[nodiscard]] std::optional<Batch> DropRest();
   // Returns the batch of a step that an earlier process recorded, once all its trajectories were
   // added. All such batches must precede the first Cut, which would find later ones stale.
   std::optional<Batch> CutAgain(const std::vector<ConsumedTrajectory>& consumed);
@@ -117,7 +121,7 @@ class Batches {
   bool IsWhole(const GroupId& group) const { return order_.HasEnded(group); }
   [[nodiscard]] FinishedEpisodes FinishedOf(const Groups& groups, GroupId group) const;
   // Whether the coordinator may be unable to admit anything before it hears what was given up.
-  bool AdmissionMayWait(const Groups& groups) const;
+  bool AdmissionMayWait(const Groups& groups, uint64_t steps_left) const;
   void Take(const std::vector<std::vector<uint64_t>>& groups, Batch& batch);
 
   const Algorithm algorithm_;
@@ -135,7 +139,7 @@ class Batches {
   size_t unreadable_ = 0;
   std::vector<uint64_t> replaced_;  // These are given up too, and no longer count for admission.
   int32_t replaced_groups_ = 0;
-  std::vector<TurnScore> dropped_turns_;
+  std::vector<DroppedEpisode> dropped_;
   GroupSignals signals_;
   std::vector<DiscardCount> discards_;  // These count `gone_`.
   std::set<GroupId> gone_groups_;

@@ -108,7 +108,8 @@ TEST(BatchReport, CanIncludeTheTurnsOfReplacedGroups) {
   AddSampledTurn(batch[0], "a();", Correct{.speedup = 2}, 1);
   StepReport report = ReportOfBatch(batch, 0);
   EXPECT_EQ(report.pass_rate, 1);
-  IncludeDroppedTurns(batch, {{.reward = -0.5}, {.masked = true}}, report);
+  const DroppedEpisode dropped{.turns = {{.reward = -0.5}, {.masked = true}}};
+  IncludeDroppedTurns(batch, {&dropped, 1}, report);
   EXPECT_EQ(report.mean_reward, 0.25);
   EXPECT_EQ(report.pass_rate, 0.5);
   EXPECT_EQ(report.mean_speedup, 2);

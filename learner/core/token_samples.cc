@@ -183,6 +183,16 @@ size_t DropEpisodes(std::vector<TokenSequence>& sequences, const std::set<size_t
   return before - SampleCount(sequences);
 }
 
+std::set<size_t> EpisodesWithUnknownTokens(std::span<const TokenSequence> sequences,
+                                           int32_t vocabulary) {
+  std::set<size_t> episodes;
+  for (const TokenSequence& sequence : sequences)
+    for (const std::span<const int32_t> piece : sequence.pieces)
+      if (std::ranges::any_of(piece, [&](int32_t id) { return id < 0 || id >= vocabulary; }))
+        episodes.insert(sequence.episode);
+  return episodes;
+}
+
 std::optional<uint64_t> FreshVersion(std::span<const TokenSequence> sequences) {
   for (const TokenSequence& sequence : sequences)
     for (const TokenSample& sample : sequence.samples)

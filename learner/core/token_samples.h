@@ -78,6 +78,10 @@ size_t DropOverlong(std::vector<TokenSequence>& sequences, size_t context_tokens
                     bool whole_episodes);
 size_t DropEpisodes(std::vector<TokenSequence>& sequences, const std::set<size_t>& episodes);
 
+// Returns the episodes that have an id of at least `vocabulary` in a prompt or a reply.
+[[nodiscard]] std::set<size_t> EpisodesWithUnknownTokens(std::span<const TokenSequence> sequences,
+                                                         int32_t vocabulary);
+
 // Returns the step of the weights that sampled the fresh samples, if there are any.
 [[nodiscard]] std::optional<uint64_t> FreshVersion(std::span<const TokenSequence> sequences);
 

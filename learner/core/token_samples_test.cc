@@ -224,5 +224,13 @@ TEST(TokenSamples, RestoresTheTextsOfADemonstration) {
   EXPECT_EQ(turns[0].user, "task and verdict");
 }
 
+TEST(UnknownTokens, AreFoundInPromptsAndReplies) {
+  const std::vector<TokenSample> reply = {{.start = 1, .length = 1}};
+  const std::vector sequences = {OwningSequence(0, {1, 9}, reply),
+                                 OwningSequence(1, {10, 1}, reply),
+                                 OwningSequence(2, {1, 10}, reply)};
+  EXPECT_EQ(EpisodesWithUnknownTokens(sequences, 10), (std::set<size_t>{1, 2}));
+}
+
 }  // namespace
 }  // namespace warpsmith

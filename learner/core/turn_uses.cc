@@ -1,5 +1,7 @@
 #include "learner/core/turn_uses.h"
 
+#include <algorithm>
+
 #include "common/model/episodes/agent_steps.h"
 #include "common/model/rewards/episode_reward.h"
 #include "common/model/runs/trained_episodes.h"
@@ -31,6 +33,15 @@ void RecordUse(TurnUse use, std::span<const TokenSequence> sequences,
       turn.use = use;
       turn.advantage = use == TurnUse::kTrained ? sample.advantage : 0;
     }
+}
+
+std::vector<std::string> TasksWithUse(TurnUse use, std::span<const Trajectory> batch,
+                                      std::span<const TrainedEpisode> episodes) {
+  std::vector<std::string> tasks;
+  for (size_t i = 0; i < episodes.size(); ++i)
+    if (std::ranges::count(episodes[i].turns, use, &TrainedTurn::use) > 0)
+      tasks.push_back(batch[i].task.value());
+  return tasks;
 }
 
 }  // namespace warpsmith

@@ -23,4 +23,8 @@ inline constexpr const char* kGradientNotFinite = "the gradient was not finite";
 void RecordUse(TurnUse use, std::span<const TokenSequence> sequences,
                std::span<TrainedEpisode> episodes);
 
+// Returns the tasks of the episodes that have a turn with this use.
+[[nodiscard]] std::vector<std::string> TasksWithUse(TurnUse use, std::span<const Trajectory> batch,
+                                                    std::span<const TrainedEpisode> episodes);
+
 }  // namespace warpsmith

@@ -29,6 +29,18 @@ std::vector<CheckpointDurable> StepsAfter(const PolicyVersion& checkpoint,
 
 void UnsavedSteps::Add(CheckpointDurable report) { reports_.push_back(std::move(report)); }
 
+std::vector<UnsavedRollouts> UnsavedSteps::LatestRollouts() const {
+  // Each message repeats this many steps, so a lost message loses none.
+  constexpr size_t kRepeatedSteps = 16;
+  std::vector<UnsavedRollouts> latest;
+  for (size_t i = reports_.size() - std::min(reports_.size(), kRepeatedSteps); i < reports_.size();
+       ++i)
+    if (const auto& rollouts = reports_[i].report.rollouts)
+      latest.push_back({.step = reports_[i].version.step,
+                        .rollouts = {.all = rollouts->all, .signals = rollouts->signals}});
+  return latest;
+}
+
 std::vector<CheckpointDurable> UnsavedSteps::Release(const PolicyVersion& checkpoint) {
   const auto unsaved = std::ranges::find_if(
       reports_, [&](const CheckpointDurable& report) { return report.version > checkpoint; });

@@ -25,6 +25,8 @@ class UnsavedSteps {
   void Add(CheckpointDurable report);
   // Removes and returns the reports of the steps that this durable checkpoint holds, oldest first.
   [[nodiscard]] std::vector<CheckpointDurable> Release(const PolicyVersion& checkpoint);
+  // Returns TrajectoriesTaken::unsaved.
+  [[nodiscard]] std::vector<UnsavedRollouts> LatestRollouts() const;
   [[nodiscard]] bool empty() const { return reports_.empty(); }
 
  private:

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/model/runs/run.h"
+#include "common/model/runs/set_aside.h"
 #include "learner/core/held_out.h"
 
 namespace warpsmith {
@@ -43,6 +44,13 @@ ConversationBatch ReadConversationBatch(const nlohmann::json& reply) {
       .replies_too_long = reply.value("replies_too_long", size_t{0}),
       .skipped = reply.value("skipped", std::vector<std::string>()),
       .skipped_rows = reply.value("skipped_rows", std::map<std::string, int64_t>())};
+  for (const nlohmann::json& items : reply.value("set_aside", nlohmann::json::array()))
+    AddSetAside(
+        {.reason =
+             ParseWord<SetAsideReason>(items.value("reason", "")).value_or(SetAsideReason::kNone),
+         .count = items.value("count", int64_t{0}),
+         .example = items.value("example", "")},
+        batch.set_aside);
   for (const nlohmann::json& conversation : reply.at("conversations")) {
     for (const nlohmann::json& sequence : conversation) {
       std::vector<TokenSample> samples;

@@ -20,6 +20,7 @@ struct ConversationBatch {
   size_t replies_too_long = 0;
   std::vector<std::string> skipped;             // the place and the problem of each bad row
   std::map<std::string, int64_t> skipped_rows;  // by reason, with those that are too long
+  std::vector<SetAsideItems> set_aside;
 };
 
 // Returns the body of /conversations for the step after `step` finished ones. `request_fields` is

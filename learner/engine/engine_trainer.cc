@@ -11,6 +11,7 @@
 
 #include "common/model/runs/policy_kind.h"
 #include "common/model/runs/run_check.h"
+#include "common/model/runs/set_aside.h"
 #include "common/model/runs/validation.h"
 #include "common/runtime/log.h"
 #include "learner/core/batch_report.h"
@@ -40,7 +41,8 @@ constexpr const char* kTooLargeReason =
     "its samples did not fit in memory; lower policy.context_tokens, or use more GPUs or a smaller "
     "model";
 constexpr const char* kRejectedReason =
-    "its episodes were rejected; widen the bounds algorithm.mismatch_*";
+    "its episodes were rejected; check the server's log-probabilities, or widen the bounds "
+    "algorithm.mismatch_*";
 
 const char* NoDataReason(Objective objective) {
   switch (objective) {
@@ -173,6 +175,7 @@ class EngineTrainer {
     step_ = static_cast<uint64_t>(FigureIn(loaded, "step"));
     updates_ = FigureIn(loaded, "updates");
     note_ = loaded.value("note", "");
+    vocabulary_ = loaded.value("vocabulary", vocabulary_);
     LogTransports(loaded);
     facts_ = {
         loaded.value("stop_ids", std::vector<int32_t>()), loaded.value("context_tokens", context),
@@ -195,6 +198,9 @@ class EngineTrainer {
     }
     // Each stage marks its input with its own reason, which stays on the samples that it drops.
     std::vector<TrainedEpisode> trained = UntrainedEpisodes(algorithm_, batch);
+    std::vector<SetAsideItems> set_aside = std::move(chats.set_aside);
+    RecordUse(TurnUse::kRejected, sequences, trained);
+    if (!batch.empty()) DropUnknownTokens(batch, sequences, set_aside);
     RecordUse(TurnUse::kTooLong, sequences, trained);
     // Workers only estimate a prompt's length, so a server may have sampled a longer one.
     const auto context = static_cast<size_t>(facts_.context_tokens);
@@ -247,6 +253,17 @@ class EngineTrainer {
     report.turns = static_cast<int32_t>(offered - too_large - rejected);
     report.skipped_samples = static_cast<int32_t>(overlong + too_large);
     report.rejected_samples = static_cast<int32_t>(rejected);
+    AddSetAside({SetAsideReason::kTooLongToTrain,
+                 static_cast<int64_t>(overlong - chats.replies_too_long + too_large),
+                 TasksWithUse(TurnUse::kTooLong, batch, trained),
+                 too_large > 0 ? "it does not fit in memory"
+                               : fmt::format("it ends beyond {} tokens", context)},
+                set_aside);
+    AddSetAside({SetAsideReason::kSamplerMismatch, static_cast<int64_t>(rejected),
+                 TasksWithUse(TurnUse::kRejected, batch, trained),
+                 "the server's log-probabilities of its episode differ from the trainer's"},
+                set_aside);
+    report.set_aside = std::move(set_aside);
     report.learning_rate = lr_scale * algorithm_.learning_rate;
     report.loss = FigureIn(done, "loss");
     report.entropy = FigureIn(done, "entropy");
@@ -299,6 +316,19 @@ class EngineTrainer {
     return algorithm_.learning_rate == 0 && !HasCritic(algorithm_.objective);
   }
 
+  void DropUnknownTokens(std::span<const Trajectory> batch, std::vector<TokenSequence>& sequences,
+                         std::vector<SetAsideItems>& set_aside) {
+    for (const size_t episode : EpisodesWithUnknownTokens(sequences, vocabulary_)) {
+      no_data_reason_ =
+          "its replies had unknown token ids; check that the server runs the same model";
+      AddSetAside({SetAsideReason::kUnknownTokens,
+                   static_cast<int64_t>(DropEpisodes(sequences, {episode})),
+                   {batch[episode].task.value()},
+                   fmt::format("the model's ids end at {}", vocabulary_ - 1)},
+                  set_aside);
+    }
+  }
+
   void AdvancePlace(const std::set<GroupId>& groups) {
     TaskPlace& place = position_.place;
     place.Consume(groups, step_, static_cast<uint64_t>(algorithm_.staleness));
@@ -315,10 +345,7 @@ class EngineTrainer {
     ConversationBatch chats = ReadConversationBatch(reply);
     no_data_reason_ = "every assistant message ends beyond policy.context_tokens";
     if (chats.skipped.empty()) return chats;
-    // A first batch without a good row means that the file or the chat template is wrong.
-    if (updates_ == 0 && chats.sequences.empty() && chats.replies_too_long == 0)
-      return Fail(ErrorCode::kInvalidInput,
-                  "demonstrations: no row of the first batch is usable; " + chats.skipped.front());
+    no_data_reason_ = "its rows were unusable";
     LogWarn(
         "conversations_skipped",
         {{"step", step_ + 1}, {"count", chats.skipped.size()}, {"first", chats.skipped.front()}});
@@ -431,6 +458,8 @@ class EngineTrainer {
             {"clip_low", algorithm_.clip_low},
             {"clip_high", algorithm_.clip_high},
             {"importance_cap", algorithm_.importance_cap},
+            {"loss", algorithm_.loss.empty() ? "ppo" : algorithm_.loss},
+            {"weight_decay", algorithm_.weight_decay},
             {"kl", algorithm_.kl},
             {"entropy", algorithm_.entropy},
             {"max_grad_norm", RealOf(policy_, "max_grad_norm")},
@@ -479,6 +508,7 @@ class EngineTrainer {
   std::optional<EngineProcess> engine_;
   std::string note_;  // of the engine, about the loaded model
   SamplerFacts facts_;
+  int32_t vocabulary_ = std::numeric_limits<int32_t>::max();
   uint64_t step_ = 0;
   double max_gap_ = 0;  // for samples of the current weights
   StaleGapGuard stale_gaps_;

@@ -2,7 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cmath>
+#include <vector>
 
 #include "common/base/check.h"
 
@@ -18,15 +20,18 @@ constexpr double kMaxGapIn16Bits = 0.1;
 }  // namespace
 
 double SamplerGap(const nlohmann::json& computed, std::span<const float> sampled) {
-  double sum = 0;
+  std::vector<double> gaps;
   size_t tokens = 0;
   for (const nlohmann::json& reply : computed) {
+    double sum = 0;
     for (const double log_prob : reply) {
       CHECK(tokens < sampled.size(), "the engine returns one log-probability per token");
       sum += std::abs(log_prob - sampled[tokens++]);
     }
+    if (!reply.empty()) gaps.push_back(sum / static_cast<double>(reply.size()));
   }
-  return tokens == 0 ? 0 : sum / static_cast<double>(tokens);
+  std::ranges::sort(gaps);
+  return gaps.empty() ? 0 : gaps[(gaps.size() - 1) / 2];
 }
 
 double DefaultMaxSamplerGap(const nlohmann::json& loaded) {

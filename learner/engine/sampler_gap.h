@@ -10,6 +10,7 @@
 
 namespace warpsmith {
 
+// Returns the lower median of the replies' gaps, so that one spoiled reply does not decide it.
 // `computed` is the list `log_probs` of the engine's route /log_probs, and `sampled` holds the
 // server's values for all of its replies in order. Returns 0 if there is no token.
 [[nodiscard]] double SamplerGap(const nlohmann::json& computed, std::span<const float> sampled);

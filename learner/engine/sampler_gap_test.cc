@@ -5,6 +5,11 @@
 namespace warpsmith {
 namespace {
 
+TEST(SamplerGap, IgnoresOneSpoiledReply) {
+  const auto computed = nlohmann::json::parse("[[-1, -1], null, [-2], [-3]]");
+  EXPECT_EQ(SamplerGap(computed, std::vector{-1.F, -1.5F, -40.F, -3.F}), 0.25);
+}
+
 TEST(StaleGapGuard, FailsARunWhoseStaleSamplesKeepDifferingTooMuch) {
   StaleGapGuard guard;
   for (int step = 0; step < StaleGapGuard::kStepsToFail; ++step) {

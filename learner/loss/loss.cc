@@ -1,12 +1,33 @@
 #include "learner/loss/loss.h"
 
+#include <algorithm>
 #include <cmath>
 
 #include "learner/core/ppo.h"
 
+namespace {
+
+warpsmith::PpoTerm CispoTerm(const warpsmith::Algorithm& algorithm,
+                             const WarpsmithLossToken& token) {
+  warpsmith::PpoTerm term =
+      warpsmith::Ppo(algorithm, token.now, token.proximal, token.behaviour, token.advantage);
+  term.clipped = term.ratio > 1 + algorithm.clip_high;
+  term.slope = term.weight * std::min(term.ratio, 1 + algorithm.clip_high) * token.advantage;
+  term.objective = term.slope * token.now;
+  return term;
+}
+
+// Every token of a reply gets the reply's objective, and the slope by the reply's mean log-ratio.
+warpsmith::PpoTerm GspoTerm(const warpsmith::Algorithm& algorithm, const WarpsmithLossReply& reply,
+                            double advantage) {
+  return warpsmith::Ppo(algorithm, reply.mean_log_ratio, 0, 0, reply.mean_weight * advantage);
+}
+
+}  // namespace
+
 WarpsmithLossTotals WarpsmithLoss(const WarpsmithLossSettings* settings,
                                   const WarpsmithLossToken* tokens, std::int64_t count,
-                                  WarpsmithLossSlopes* slopes) {
+                                  WarpsmithLossSlopes* slopes, const WarpsmithLossReply* replies) {
   warpsmith::Algorithm algorithm;
   algorithm.clip_low = settings->clip_low;
   algorithm.clip_high = settings->clip_high;
@@ -16,15 +37,24 @@ WarpsmithLossTotals WarpsmithLoss(const WarpsmithLossSettings* settings,
   WarpsmithLossTotals totals{};
   for (std::int64_t i = 0; i < count; ++i) {
     const WarpsmithLossToken& token = tokens[i];
-    const warpsmith::PpoTerm term = settings->likelihood != 0
-                                        ? warpsmith::PpoTerm{.objective = token.now, .slope = 1}
-                                        : warpsmith::Ppo(algorithm, token.now, token.proximal,
-                                                         token.behaviour, token.advantage);
+    warpsmith::PpoTerm term;
+    double policy_share = share;
+    if (settings->likelihood != 0) {
+      term = {.objective = token.now, .slope = 1};
+    } else if (settings->policy_loss == WarpsmithPolicyLoss::kGspo) {
+      term = GspoTerm(algorithm, replies[i], token.advantage);
+      policy_share = 1 / (replies[i].tokens * static_cast<double>(settings->batch_replies));
+    } else if (settings->policy_loss == WarpsmithPolicyLoss::kCispo) {
+      term = CispoTerm(algorithm, token);
+    } else {
+      term = warpsmith::Ppo(algorithm, token.now, token.proximal, token.behaviour, token.advantage);
+    }
     const double k3 = warpsmith::KlSample(token.reference, token.now);
     const double k3_slope = -std::expm1(token.reference - token.now);
-    slopes[i] = {.now = share * (settings->kl * k3_slope - term.slope),
+    slopes[i] = {.now = policy_share * (settings->kl * k3_slope - term.slope),
                  .entropy = -share * settings->entropy};
-    totals.loss += share * (settings->kl * k3 - term.objective - settings->entropy * token.entropy);
+    totals.loss += policy_share * (settings->kl * k3 - term.objective) -
+                   share * settings->entropy * token.entropy;
     totals.entropy += share * token.entropy;
     totals.approx_kl += share * warpsmith::KlSample(token.now, token.behaviour);
     totals.clip_fraction += term.clipped ? share : 0;

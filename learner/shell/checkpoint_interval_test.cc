@@ -34,7 +34,41 @@ class IntervalStory : public LearnerStory {
   size_t QueuedEntries() { return MemoryQueue(broker).Read(stream, 1000, {})->size(); }
 };
 
+TEST(BudgetSteps, TheLearnerDropsWhatIsLeftAfterTheLastStep) {
+  LearnerStory story;
+  story.spec.budget_steps = 2;
+  ASSERT_TRUE(story.Passes());
+  story.WorkersFinishGroups(6);
+  ASSERT_TRUE(story.Passes());
+  EXPECT_EQ(story.reports.size(), 2U);
+  story.RunCloses();
+  ASSERT_TRUE(story.Passes());
+  ASSERT_TRUE(story.trained_version);
+  EXPECT_EQ(story.WeightsOf(*story.trained_version), WeightsOfGroups(4));
+}
+
+TEST(BudgetSteps, TheLastBatchIsShortIfNoFurtherEpisodeCanBeAdmitted) {
+  LearnerStory story;
+  story.spec.budget_steps = 1;
+  ASSERT_TRUE(story.Passes());
+  story.WorkersFinishGroups(1);
+  // The coordinator counts these two unreadable episodes as usable.
+  story.trajectories.resize(4, "damaged");
+  story.Publish({{"", 2, "damaged"}, {"", 3, "damaged"}});
+  ASSERT_TRUE(story.Passes());
+  EXPECT_EQ(story.WeightsOf({1, 1}), WeightsOfGroups(1));
+}
+
 class CheckpointInterval : public testing::Test, public IntervalStory {};
+
+TEST_F(CheckpointInterval, SendsTheRolloutsOfStepsThatNoCheckpointHolds) {
+  Train(2);
+  ASSERT_TRUE(reports.empty());
+  const std::vector<UnsavedRollouts> unsaved = Heard<TrajectoriesTaken>().back().unsaved;
+  ASSERT_EQ(unsaved.size(), 2U);
+  EXPECT_EQ(unsaved[1].step, 2U);
+  EXPECT_EQ(unsaved[1].rollouts.signals.correct, (GroupMoments{2, 2, 2}));
+}
 
 TEST_F(CheckpointInterval, PublishesEveryStepAndAcknowledgesOnlySavedOnes) {
   Train(3);

@@ -27,6 +27,8 @@ RunIntake::RunIntake(const TrainRun& order, const TrainingWatermark& consumed, T
     : run_(order.run),
       stream_(order.stream),
       conversation_steps_(ConversationSteps(order.spec)),
+      budget_steps_(order.spec.budget_steps > 0 ? static_cast<uint64_t>(order.spec.budget_steps)
+                                                : UINT64_MAX),
       batches_(order.spec.algorithm, consumed),
       line_(std::move(line)),
       repeats_(repeats.begin(), repeats.end()),
@@ -101,8 +103,10 @@ std::optional<Batch> RunIntake::Cut() {
     return std::nullopt;
   } else if (conversation_steps_ > 0) {
     if (!drained()) batch.emplace();
+  } else if (line_.current().step >= budget_steps_) {
+    if (end_ && batches_.HasAllBelow(*end_)) batch = batches_.DropRest();
   } else {
-    batch = batches_.Cut(line_);
+    batch = batches_.Cut(line_, budget_steps_ - line_.current().step);
     if (!batch && end_ && batches_.HasAllBelow(*end_)) batch = batches_.CutRest(line_);
     Watermark taken(taken_);
     for (const uint64_t seq : batches_.replaced()) taken.Add(seq);

@@ -60,6 +60,7 @@ class RunIntake {
 
   bool repeating() const { return !repeats_.empty(); }
   bool saved() const { return unsaved_.empty(); }
+  [[nodiscard]] const UnsavedSteps& unsaved() const { return unsaved_; }
   // Returns whether the run is closed and no further batch will be cut.
   bool drained() const;
   // Closed, and everything is in durable checkpoints.
@@ -83,6 +84,7 @@ class RunIntake {
   const std::string stream_;
   // A run on chat demonstrations makes this many steps with empty batches. Others have 0.
   const uint64_t conversation_steps_;
+  const uint64_t budget_steps_;  // It is UINT64_MAX without such a limit.
   Batches batches_;
   TrainedLine line_;
   std::optional<uint64_t> end_;

@@ -27,7 +27,8 @@ void RunReporter::SendDue(LearnerRun& run) const {
     const bool has_news = reports_steps || run.intake->taken() != run.intake->consumed() ||
                           signals.count() != run.sent_signals;
     if (has_news && send(TrajectoriesTaken{id, run.intake->taken(), signals.latest(),
-                                           run.intake->line().current()})) {
+                                           run.intake->line().current(),
+                                           run.intake->unsaved().LatestRollouts()})) {
       run.next_taken = now + repeat;
       run.sent_signals = signals.count();
     }

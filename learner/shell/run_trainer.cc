@@ -272,7 +272,8 @@ Result<TrainedStep> RunTrainer::Step(std::shared_ptr<const StepJob> job) {
   report.report.discards = job->batch.discards;
   // The rewards of a reward function are known only for the batch.
   if (job->batch.replaced_groups > 0 && order_.spec.algorithm.reward_function.empty())
-    IncludeDroppedTurns(job->batch.trajectories, job->batch.dropped_turns, report.report);
+    IncludeDroppedTurns(job->batch.trajectories, job->batch.dropped, report.report);
+  DescribeRollouts(order_.spec.algorithm, job->batch.trajectories, job->batch.dropped, report);
   if (report.report.no_gradient.empty())
     report.report.no_gradient = WhyNoGradient(report, order_.spec.algorithm.objective);
   // Nothing can fail once the step is in the journal, and the weights are not announced earlier.

@@ -82,6 +82,10 @@ Status AgentPolicy::Prepare(PolicySpec spec) {
   return {};
 }
 
+void AgentPolicy::Listen(const Listener& listener) {
+  if (sampler_) sampler_->Listen(listener);
+}
+
 void AgentPolicy::Open(uint64_t episode, const Task& task, const DeviceFacts& device) {
   std::vector<size_t> open(server_ != nullptr ? server_->replicas.size() : 1);
   for (const auto& [id, other] : episodes_) ++open[other.replicas.front()];

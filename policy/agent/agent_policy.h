@@ -25,6 +25,7 @@ class AgentPolicy : public Policy {
   AgentPolicy(const PolicySpec& spec, Answer answer, ModelRoom& room,
               GeneratedStarters::OpenGenerator open_generator);
 
+  void Listen(const Listener& listener) override;
   void Open(uint64_t episode, const Task& task, const DeviceFacts& device) override;
   void ShowArchive(uint64_t episode, std::span<const ArchivedKernel> archive) override;
   void Tell(uint64_t episode, std::span<const Step> steps) override;

@@ -14,11 +14,13 @@
 #include "common/wire/json.h"
 #include "policy/agent/core/request_filter.h"
 #include "policy/agent/workspace_folder.h"
+#include "policy/llm/core/reply_faults.h"
 
 namespace warpsmith {
 namespace {
 
 constexpr uint64_t kMaxConnectionsPerEpisode = 4000;
+constexpr int kCallsForAUsableReply = 3;
 constexpr std::chrono::milliseconds kLongestSessionSleep{1000};
 // An agent may exit on a stream's last event, just before the transfer ends.
 constexpr std::chrono::seconds kStreamEndGrace{3};
@@ -37,6 +39,15 @@ HttpListener::Options EndpointOptions() {
 bool IsServerFault(const NoModel& failure, bool trains) {
   return failure.unavailable || failure.out_of_quota || (failure.unknown_model && trains) ||
          failure.status == 401;
+}
+
+// Returns nothing if the reply is to reach the agent. An agent can go on after a refusal, a full
+// context or an empty reply, but training cannot use those.
+std::optional<SetAsideItems> WhyWithheld(const ModelReply& reply, bool trains) {
+  std::optional<SetAsideItems> fault = FaultOfReply(reply, trains);
+  const bool withholds = fault && (trains || fault->reason == SetAsideReason::kAbortedReply ||
+                                   fault->reason == SetAsideReason::kOversizedReply);
+  return withholds ? fault : std::nullopt;
 }
 
 }  // namespace
@@ -226,14 +237,14 @@ void AgentSession::CallModel(HttpListener::Request request) {
   if (!run_.limits_replies || (asked->max_tokens > 0 && asked->max_tokens < prompt.max_tokens))
     prompt.max_tokens = asked->max_tokens;
   if (run_.renames_max_tokens) prompt.field_names["max_tokens"] = "max_completion_tokens";
-  prompt.streams = asked->streams && run_.may_stream;
+  prompt.streams = (prompt.streams || asked->streams) && run_.may_stream;
   prompt.agent_fields = std::move(asked->fields);
 
   const auto post = [mailbox = mailbox_, number = ++calls_opened_](const auto& change) {
     mailbox->Post([&](Mailbox::Mail& mail) { change(mail.calls[number]); });
   };
-  CallObserver observer;
-  if (prompt.streams)
+  CallObserver observer{.hides_usage = !asked->asks_for_usage};
+  if (prompt.streams && asked->streams)
     observer.streamed = [post](std::vector<std::string> headers, const std::string& bytes) {
       post([&](Mailbox::CallProgress& progress) {
         if (!headers.empty()) progress.headers = std::move(headers);
@@ -250,7 +261,7 @@ void AgentSession::CallModel(HttpListener::Request request) {
   run_.sampler->Send(
       {question_->id, question_->oldest_version, replicas_, std::move(prompt), run_.dialect,
        ForwardedHeaders(request.headers), std::move(observer), cached_replica_,
-       question_->exact_version},
+       question_->exact_version, bill_},
       [post](Result<ModelSampler::Sample> sample) {
         post([&](Mailbox::CallProgress& progress) { progress.sample = std::move(sample); });
       });
@@ -266,15 +277,24 @@ void AgentSession::OnSample(Result<ModelSampler::Sample> sample) {
   // A move of version 0.0 makes the worker load the run's weights and open the episode again.
   if (!sample && sample.error().code == ErrorCode::kNotFound) return Move(Generation{});
   if (!sample) return Move(tl::unexpected(sample.error()));
-  trajectory_.Spend(sample->spent);
+  for (const SetAsideItems& tries : sample->failed_tries) trajectory_.CountSetAside(tries);
   auto* reply = std::get_if<ModelReply>(&sample->answer);
-  if (reply != nullptr && reply->stop != GenerationStop::kInterrupted)
+  if (reply == nullptr) return OnFailure(std::move(call), sample->answer);
+  const std::optional<SetAsideItems> fault = WhyWithheld(*reply, run_.sampler->is_trained());
+  if (!fault) {
+    withheld_replies_ = 0;
     return OnReply(call, std::move(*reply), std::move(sample->versions));
-  OnFailure(std::move(call), sample->answer);
+  }
+  if (call.has_streamed || ++withheld_replies_ % kCallsForAUsableReply == 0)
+    return OnFailure(std::move(call), LostReply{.why = fault->example,
+                                                .status = call.has_streamed ? 200 : 0,
+                                                .fault = fault->reason});
+  trajectory_.CountSetAside(*fault);
+  CallModel(std::move(call.source));
 }
 
 void AgentSession::OnFailure(OpenCall call, const ModelAnswer& answer) {
-  LostReply failure{"the model's server aborted its reply"};
+  LostReply failure;
   const auto* none = std::get_if<NoModel>(&answer);
   if (none != nullptr) failure = {none->why, none->status, none->body};
   if (const auto* lost = std::get_if<LostReply>(&answer)) failure = *lost;
@@ -287,15 +307,16 @@ void AgentSession::OnFailure(OpenCall call, const ModelAnswer& answer) {
     --calls_counted_;
     return CallModel(std::move(call.source));
   }
-  if (is_fatal || (!run_.has_replies && !call.has_streamed))
+  const bool is_refusal = failure.fault == SetAsideReason::kRefusedReply;  // It may be the task's.
+  if (is_fatal || (!run_.has_replies && !call.has_streamed && !is_refusal))
     return Move(Fail(ErrorCode::kInvalidInput,
                      fmt::format("agent {} gets no reply from the route {} of its model: {}",
                                  run_.agent, run_.dialect->path, failure.why)));
   failures_.CallEnded(kind);
+  trajectory_.CountSetAside({failure.fault, 1, {}, failure.why});
   const uint64_t connection = call.source.connection;
   if (call.has_streamed)
-    endpoint_->EndStream(connection,
-                         failure.status / 100 == 2 || std::holds_alternative<ModelReply>(answer));
+    endpoint_->EndStream(connection, failure.status / 100 == 2);
   else if (kind == CallFailure::kContextLength)
     Respond(connection, ContextLengthError(failure.why));
   else if (failure.status / 100 == 4 && !failure.body.empty())
@@ -322,11 +343,10 @@ void AgentSession::OnReply(const OpenCall& call, ModelReply reply,
     return Move(
         Fail(ErrorCode::kInvalidInput, fmt::format("the server of agent {}'s model {}", run_.agent,
                                                    lacks_parser.error().message)));
+  const CallFailure ending = CallFailureOf(reply);
+  trajectory_.CountSetAside({reply.fault, 1, {}, "the server interrupted its reply"});
+  if (reply.stop == GenerationStop::kInterrupted) reply.stop = GenerationStop::kDone;
   Generation move = SampledGeneration(std::move(reply));
-  if (trains && (move.prompt.empty() || move.ids.empty()))
-    return Move(Fail(ErrorCode::kInvalidInput,
-                     "the model's server returns no usable token ids and log-probabilities, which "
-                     "training needs"));
   if (trains) move.versions = std::move(versions);
   move.next = ToolRequest{std::string(kShellTool), commands};
   move.system = call.request.system;
@@ -335,15 +355,20 @@ void AgentSession::OnReply(const OpenCall& call, ModelReply reply,
   // The worker would drop an oversized step and mask the episode.
   if (BytesOf(move) > kMaxStepBytes || (trains && std::ssize(move.prompt) + std::ssize(move.ids) >
                                                       run_.sampler->context().tokens())) {
+    trajectory_.CountSetAside({BytesOf(move) > kMaxStepBytes ? SetAsideReason::kOversizedReply
+                                                             : SetAsideReason::kContextOverflow,
+                               1,
+                               {},
+                               "the conversation has grown too long"});
     if (call.has_streamed) return;
     failures_.CallEnded(CallFailure::kContextLength);
     return Respond(connection, ContextLengthError(
                                    fmt::format("This model's maximum context length is {} tokens.",
                                                run_.sampler->context().tokens())));
   }
-  failures_.CallEnded(move.stop == GenerationStop::kLength ? CallFailure::kReplyLimit
-                                                           : CallFailure::kNone);
+  failures_.CallEnded(ending);
   if (*lacks_parser) failures_.CallEnded(CallFailure::kServerError);
+  move.spent = bill_->Take();
   Move(trajectory_.ModelCall(std::move(move)));
   if (!call.has_streamed)
     Respond(connection, ResponseForAgent(run_.dialect->api, body, call.request.streams));
@@ -389,7 +414,9 @@ Generation AgentSession::Action(NextMove next) {
   PolicyVersion version = question_->oldest_version;
   if (run_.sampler != nullptr && !trajectory_.version())
     version = run_.sampler->VersionFor(replicas_, *question_).value_or(version);
-  return trajectory_.Action(std::move(next), version);
+  Generation action = trajectory_.Action(std::move(next), version);
+  if (bill_) action.spent = bill_->Take();
+  return action;
 }
 
 void AgentSession::Move(Result<Generation> move) {

@@ -97,6 +97,8 @@ class AgentSession {
   const std::vector<size_t> replicas_;
   const CachedReplica cached_replica_ = std::make_shared<EpisodeCache>(true);
   const std::optional<ParentKernel> parent_;
+  // All model calls share it, so the next step also carries those that failed or were dropped.
+  const std::shared_ptr<Bill> bill_ = run_.sampler != nullptr ? run_.sampler->NewBill() : nullptr;
   const std::shared_ptr<Mailbox> mailbox_;  // The model client's thread may use it later.
   AgentTrajectory trajectory_;
   HarnessFailures failures_;
@@ -110,6 +112,7 @@ class AgentSession {
   std::optional<uint64_t> evaluating_;  // This connection waits for a verdict.
   uint64_t calls_opened_ = 0;
   int64_t calls_counted_;          // These count against the limit.
+  int withheld_replies_ = 0;       // These came in a row.
   int64_t calls_at_start_ = 0;     // The trajectory had this many when the agent started.
   bool has_full_context_ = false;  // The last prompt took most of the model's context.
   bool drops_media_ = false;       // The server has rejected a request with an image.

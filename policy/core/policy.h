@@ -26,7 +26,18 @@ class Policy {
   // until that passes. Any other error is the process's: it ends, and a fresh one is asked again.
   using Answer = std::function<void(uint64_t id, Result<Generation> move)>;
 
+  // These functions may be called on any thread, and must not call the policy.
+  struct Listener {
+    // The reply to the open question `id` has grown, or its request is being retried.
+    std::function<void(uint64_t id)> progressed = {};
+    // A provider bills these tokens, and no move will carry them.
+    std::function<void(const Spending& spent)> unrecorded = {};
+  };
+
   virtual ~Policy() = default;
+
+  // It is called at most once, before the first episode.
+  virtual void Listen(const Listener& /*listener*/) {}
 
   // `task` outlives the episode, `device` the call.
   virtual void Open(uint64_t episode, const Task& task, const DeviceFacts& device) = 0;

@@ -48,9 +48,10 @@ void ContextLength::AskServer() {
   lookup_ = promise->get_future();
   lookup_id_ = NextLookupId();
   failed_at_.reset();
-  client_.Ask(lookup_id_, server_, std::move(replicas), !is_trained_,
-              {.dialect = server_.dialect, .body = "", .lists_models = true},
-              [promise](ModelAnswer answer, int) { promise->set_value(std::move(answer)); });
+  client_.Ask(
+      lookup_id_, server_, std::move(replicas), !is_trained_,
+      {.dialect = server_.dialect, .body = "", .lists_models = true},
+      [promise](ModelAnswer answer, const auto&) { promise->set_value(std::move(answer)); });
   lookup_.wait_for(kFirstLookupWait);
 }
 

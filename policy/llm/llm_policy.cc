@@ -8,18 +8,18 @@
 #include "common/model/candidates/candidate.h"
 #include "common/model/candidates/reply.h"
 #include "common/model/runs/policy_kind.h"
+#include "common/model/runs/set_aside.h"
 #include "common/runtime/log.h"
 #include "common/serving/core/special_tokens.h"
 #include "common/serving/core/tool_messages.h"
 #include "policy/llm/core/prompt_data.h"
 #include "policy/llm/core/replica_choice.h"
+#include "policy/llm/prompt_fit.h"
 
 namespace warpsmith {
 namespace {
 
-constexpr int64_t kToolTokens = 120;    // that its description takes
-constexpr int64_t kLeastCall = 300;     // tokens of a call and an answer that say something
-constexpr int kMostFailuresInARow = 3;  // of a server, before the run fails
+constexpr int64_t kLeastCall = 300;  // tokens of a call and an answer that say something
 
 Generation DemonstrationOf(std::string kernel) {
   if (!kernel.ends_with('\n')) kernel += '\n';
@@ -106,6 +106,10 @@ LlmPolicy::~LlmPolicy() {
   desk_->closed = true;
 }
 
+void LlmPolicy::Listen(const Listener& listener) {
+  if (sampler_) sampler_->Listen(listener);
+}
+
 void LlmPolicy::Open(uint64_t episode, const Task& task, const DeviceFacts& device) {
   GeneratedStarters::Starter generated;
   if (starters_) generated = starters_->Request(task, device);
@@ -151,9 +155,9 @@ Result<LlmPolicy::Request> LlmPolicy::Prompt(const Episode& episode, const AskMo
   }
   const std::vector<ToolExchange>& calls = episode.attempts.calls();
   ModelRequest request = sampler_->Settings(question.seed);
-  const int64_t context = sampler_->context().tokens();
-  const int64_t room =
-      context - request.max_tokens - kToolTokens * static_cast<int64_t>(tools_.size());
+  const PromptRoom limits{sampler_->context().tokens(), request.max_tokens, tools_.size()};
+  const int64_t room = limits.tokens();
+  const bool is_first = episode.attempts.turns() == 0 && episode.attempts.called() == 0;
   const int64_t last_call = calls.empty() ? 0 : TokensOf(calls.back());
   int64_t needed = 0;
   request.tools = tools_;
@@ -167,8 +171,16 @@ Result<LlmPolicy::Request> LlmPolicy::Prompt(const Episode& episode, const AskMo
     // Without a chat template, only the prompt's own template may write special tokens.
     if ((*server_)->dialect->api == ModelApi::kCompletions)
       data = SpecialTokens().BreakInText(data);
-    ASSIGN_OR_RETURN(request.system, renderer_.Render("system.jinja", data));
-    ASSIGN_OR_RETURN(request.user, renderer_.Render("user.jinja", data));
+    Result<std::string> system = renderer_.Render("system.jinja", data);
+    Result<std::string> user = system ? renderer_.Render("user.jinja", data) : system;
+    // A template that fails only in later turns is wrong for every task.
+    if (!user && user.error().code == ErrorCode::kInvalidInput && is_first)
+      return Request{.question = question,
+                     .fault = SetAsideReason::kPromptFailed,
+                     .why = user.error().message};
+    if (!user) return tl::unexpected(user.error());
+    request.system = *std::move(system);
+    request.user = *std::move(user);
     needed = MostTokens(request.system) + MostTokens(request.user) + last_call;
     if (needed > room) continue;
     const auto told = Newest(calls, room - needed + last_call);
@@ -180,10 +192,10 @@ Result<LlmPolicy::Request> LlmPolicy::Prompt(const Episode& episode, const AskMo
     request.calls = {Cut(calls.back(), left)};
     return Request{question, std::move(request), true};
   }
-  return Fail(ErrorCode::kInvalidInput,
-              fmt::format("the prompt may take {} tokens, and policy.context_tokens {} less "
-                          "policy.max_tokens {} leaves {}: give it more of the model's context",
-                          needed, context, request.max_tokens, room));
+  return Request{
+      .question = question,
+      .fault = is_first ? SetAsideReason::kPromptTooLong : SetAsideReason::kContextOverflow,
+      .why = limits.Overflow(needed)};
 }
 
 void LlmPolicy::Ask(const AskMove& question) {
@@ -214,7 +226,9 @@ void LlmPolicy::Ask(const AskMove& question) {
   {
     const std::lock_guard lock(desk_->mutex);
     desk_->episodes.at(question.episode).asked = question.id;
-    request.failures_before = desk_->failures;
+    request.failures_before = desk_->streak.failures();
+    if (request.fault != SetAsideReason::kNone)
+      return Finish(*desk_, request, MoveWithoutPrompt(episode, request));
     if (sampler_->is_trained() && !question.demonstration.empty()) {
       Generation move;
       if (const auto version = sampler_->VersionFor(episode.replicas, question)) {
@@ -255,6 +269,15 @@ Generation LlmPolicy::StarterMove(const Episode& episode, const AskMove& questio
   return move;
 }
 
+Generation LlmPolicy::MoveWithoutPrompt(const Episode& episode, const Request& request) {
+  Generation move = UnusableGeneration(request.fault, request.why);
+  if (!sampler_->is_trained()) return move;
+  const auto version = sampler_->VersionFor(episode.replicas, request.question);
+  if (!version) return {};  // As in StarterMove, the worker loads the weights and asks again.
+  move.versions = {{0, *version}};
+  return move;
+}
+
 void LlmPolicy::Answered(Desk& desk, const Request& request, Result<ModelSampler::Sample> sample) {
   const auto found = desk.episodes.find(request.question.episode);
   if (desk.closed || found == desk.episodes.end() || found->second.asked != request.question.id)
@@ -264,15 +287,21 @@ void LlmPolicy::Answered(Desk& desk, const Request& request, Result<ModelSampler
     return Finish(desk, request, Generation{});
   if (!sample) return Finish(desk, request, tl::unexpected(sample.error()));
   Result<Generation> move = MoveFor(desk, request, std::move(sample->answer));
-  if (move) move->spent = sample->spent;
+  if (move) move->spent = sample->bill->Take();
   if (move && !sample->versions.empty()) move->versions = std::move(sample->versions);
+  if (move)
+    for (const SetAsideItems& tries : sample->failed_tries) AddSetAside(tries, move->set_aside);
+  // A generation without ids can have only one version.
+  if (move && move->unusable != SetAsideReason::kNone && !move->versions.empty())
+    move->versions = {{0, OldestVersion(*move)}};
   Finish(desk, request, std::move(move));
 }
 
 void LlmPolicy::Finish(Desk& desk, const Request& request, Result<Generation> move) {
   Episode& episode = desk.episodes.at(request.question.episode);
   episode.asked = 0;
-  if (move) {
+  if (move) move = WithinStepLimit(*std::move(move));
+  if (move && move->unusable == SetAsideReason::kNone) {
     const ShownKernels shown{episode.archive, episode.ShownStarter()};
     episode.attempts.SubmitEditedKernel(move->text, shown, *move);
     episode.attempts.SubmitTestedKernel(*move);
@@ -295,47 +324,36 @@ Result<Generation> LlmPolicy::MoveFor(Desk& desk, const Request& request, ModelA
     return Fail(ErrorCode::kInvalidInput, fmt::format("the server of model {} {}", model, what));
   };
   if (const auto* none = std::get_if<NoModel>(&answer)) return fail("gives no reply: " + none->why);
-  Generation move{.next = Candidate{}, .stop = GenerationStop::kInterrupted};
-  if (auto* reply = std::get_if<ModelReply>(&answer)) {
-    if (!reply->disbelieved.empty())
-      LogWarn("model_not_believed", {{"model", model}, {"why", reply->disbelieved}});
-    if (reply->served != desk.served) {
-      desk.served = reply->served;
-      LogInfo("model_served", {{"model", model}, {"as", desk.served}});
-    }
-    LogDebug("model_replied", {{"model", model}, {"tokens", reply->tokens}});
-    const bool may_call = !request.prompt.tools.empty() && request.prompt.may_call;
-    // The embedded server refuses tools that it cannot parse.
-    if (may_call && desk.server->training.server != "embedded") {
-      const Result<bool> lacks_parser =
-          RecoverTextCall(*reply, request.prompt.tools, desk.tool_parser);
-      if (!lacks_parser) return fail(lacks_parser.error().message);
-      if (*lacks_parser) {
-        move.text = fmt::format("the server {}", ToolParserCheck::kProblem);
-        return move;
-      }
-    }
-    move = MoveOf(std::move(*reply), may_call);
-    if (move.stop == GenerationStop::kInterrupted) {
-      move.next = Candidate{};
-      move.message.clear();
-      move.text = "it aborted its reply";
-    }
-  } else {
-    move.text = std::get<LostReply>(answer).why;
+  const auto set_aside = [&](SetAsideReason reason, const std::string& why) -> Result<Generation> {
+    LogWarn("reply_set_aside", {{"model", model}, {"reason", ToString(reason)}, {"why", why}});
+    if (desk.streak.Fail(request.failures_before,
+                         desk.episodes.at(request.question.episode).task->id))
+      return fail("gave no usable reply for several tasks in a row: " + why);
+    return UnusableGeneration(reason, why);
+  };
+  if (const auto* lost = std::get_if<LostReply>(&answer)) return set_aside(lost->fault, lost->why);
+  auto& reply = std::get<ModelReply>(answer);
+  if (!reply.disbelieved.empty())
+    LogWarn("model_not_believed", {{"model", model}, {"why", reply.disbelieved}});
+  if (reply.served != desk.served) {
+    desk.served = reply.served;
+    LogInfo("model_served", {{"model", model}, {"as", desk.served}});
   }
-  if (move.stop == GenerationStop::kInterrupted) {
-    // One incident of a working server hits every request in flight.
-    if (desk.has_replied && request.failures_before != desk.failures) return move;
-    ++desk.failures;
-    if (++desk.failures_in_a_row < kMostFailuresInARow) return move;
-    return fail(fmt::format("failed {} turns in a row: {}", desk.failures_in_a_row, move.text));
+  LogDebug("model_replied", {{"model", model}, {"tokens", reply.tokens}});
+  if (const auto fault = FaultOfReply(reply, desk.is_trained))
+    return set_aside(fault->reason, fault->example);
+  const bool may_call = !request.prompt.tools.empty() && request.prompt.may_call;
+  // The embedded server refuses tools that it cannot parse.
+  if (may_call && desk.server->training.server != "embedded") {
+    const Result<bool> lacks_parser =
+        RecoverTextCall(reply, request.prompt.tools, desk.tool_parser);
+    if (!lacks_parser) return fail(lacks_parser.error().message);
+    if (*lacks_parser)
+      return UnusableGeneration(SetAsideReason::kUnparsedToolCall,
+                                fmt::format("the server {}", ToolParserCheck::kProblem));
   }
-  desk.has_replied = true;
-  desk.failures_in_a_row = 0;
-  if (desk.is_trained && (move.prompt.empty() || move.ids.empty()))
-    return fail("returns no usable token ids and log-probabilities, which training needs");
-  return move;
+  desk.streak.Succeed();
+  return MoveOf(std::move(reply), may_call);
 }
 
 void LlmPolicy::Work() {

@@ -1,9 +1,9 @@
 // A served language model as policy. A move is one request, made anew from what the episode has
 // come to (core/attempts.h), and one reply, whose candidate is judged whatever it is: what cannot
-// be read is `rejected`, and the model sees that on its next turn. A turn for which the server
-// fails is masked instead, and several failures in a row fail the run. For a model that the learner
-// trains, each request waits until a replica has recent enough weights, and each reply must have
-// exact token ids. A failed update of the weights holds the run.
+// be read is `rejected`, and the model sees that on its next turn. A turn without a usable
+// reply or prompt is masked instead, and set aside by its reason (core/reply_faults.h). For a model
+// that the learner trains, each request waits until a replica has recent enough weights, and each
+// reply must have exact token ids. A failed update of the weights holds the run.
 #pragma once
 
 #include <map>
@@ -18,6 +18,7 @@
 #include "common/serving/core/attempts.h"
 #include "common/serving/core/text_calls.h"
 #include "policy/core/policy.h"
+#include "policy/llm/core/reply_faults.h"
 #include "policy/llm/generated_starters.h"
 #include "policy/llm/model_room.h"
 #include "policy/llm/model_sampler.h"
@@ -33,6 +34,7 @@ class LlmPolicy : public Policy {
             GeneratedStarters::OpenGenerator open_generator);
   ~LlmPolicy() override;
 
+  void Listen(const Listener& listener) override;
   void Open(uint64_t episode, const Task& task, const DeviceFacts& device) override;
   void ShowArchive(uint64_t episode, std::span<const ArchivedKernel> archive) override;
   void Tell(uint64_t episode, std::span<const Step> steps) override;
@@ -64,7 +66,9 @@ class LlmPolicy : public Policy {
     AskMove question;
     ModelRequest prompt;
     bool is_shortened = false;     // The prompt lacks parts that did not fit the context.
-    uint64_t failures_before = 0;  // Desk::failures when it was sent
+    uint64_t failures_before = 0;  // as in FailureStreak
+    SetAsideReason fault = SetAsideReason::kNone;  // If it is set, there is no prompt to send.
+    std::string why = {};
   };
   // What the client's thread needs of this object, which may be gone when an answer comes.
   struct Desk {
@@ -76,9 +80,7 @@ class LlmPolicy : public Policy {
     bool continues = false;  // from the archive
     std::map<uint64_t, Episode> episodes;
     std::string served;  // as the server last named it
-    bool has_replied = false;
-    uint64_t failures = 0;  // of the server; those of concurrent requests count once
-    int failures_in_a_row = 0;
+    FailureStreak streak;
     ToolParserCheck tool_parser;
   };
 
@@ -87,6 +89,8 @@ class LlmPolicy : public Policy {
   // Submits the starter in the first turn, and then ends the episode. The move has no token ids, so
   // it is never trained on.
   [[nodiscard]] Generation StarterMove(const Episode& episode, const AskMove& question);
+  // Returns a move without a reply, for a request that has no prompt.
+  [[nodiscard]] Generation MoveWithoutPrompt(const Episode& episode, const Request& request);
   // The next three need the desk's mutex.
   static void Finish(Desk& desk, const Request& request, Result<Generation> move);
   static void Answered(Desk& desk, const Request& request, Result<ModelSampler::Sample> sample);

@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "common/base/check.h"
+#include "common/model/runs/set_aside.h"
 #include "common/runtime/log.h"
-#include "common/serving/core/event_stream.h"
-#include "common/serving/core/refusal.h"
 #include "common/serving/http_call.h"
+#include "policy/llm/core/prompt_data.h"
 
 namespace warpsmith {
 namespace {
@@ -25,8 +25,9 @@ constexpr Duration kRecheckKvCache = std::chrono::seconds(5);  // Idle reservati
 constexpr size_t kMostLoadBytes = 16 << 20;
 constexpr Duration kLongestRetryAfter = std::chrono::minutes(5);
 constexpr Duration kAvoidReplica = std::chrono::seconds(10);  // after it was unavailable
-constexpr int64_t kUnlimitedReplyTokens =
-    128'000;  // This sets the timeout of a call without a limit.
+constexpr Duration kProgressReportInterval = std::chrono::seconds(5);
+// This sets the timeout of a call without a limit, and bounds the estimate of its cost.
+constexpr int64_t kUnlimitedReplyTokens = 128'000;
 
 TimePoint Now() { return SystemClock().Now(); }
 long Ms(Duration duration) {
@@ -79,9 +80,12 @@ struct ModelClient::Question {
   std::optional<HttpTransfer> transfer;
   const Replica* replica = nullptr;
   size_t replica_index = 0;
-  std::string received;
-  bool too_large = false;
-  int timeouts = 0;
+  std::optional<ResponseReader> response;
+  TimePoint began{}, deadline{};
+  TimePoint* servers_last_output = nullptr;
+  // These span all tries.
+  std::vector<SetAsideItems> failed_tries;
+  TimePoint progress_reported{};
   bool has_streamed = false;
 
   [[nodiscard]] std::optional<KvReservations::ConversationId> conversation() const {
@@ -121,11 +125,46 @@ struct ModelClient::Question {
     else if (own)
       pool.reservations().Release(*own);
   }
-  void PassOn(std::string bytes) {
-    if (!call.observer.streamed || !IsEventStream(transfer->easy())) return;
+  // Returns false to end the transfer.
+  [[nodiscard]] bool Receive(std::string_view bytes) {
+    ResponseReader::Received received = response->Append(bytes, IsEventStream(transfer->easy()));
+    if (received.has_output) {
+      *servers_last_output = Now();
+      deadline = Now() + timeout;
+      ReportProgress();
+    }
+    PassOn(std::move(received.events));
+    return !response->is_too_large();
+  }
+  void PassOn(std::string events) {
+    if (!call.observer.streamed || events.empty()) return;
     call.observer.streamed(std::exchange(has_streamed, true) ? std::vector<std::string>()
                                                              : ResponseHeaders(transfer->easy()),
-                           WithoutKey(std::move(bytes), replica->server.key));
+                           std::move(events));
+  }
+  void ReportProgress() {
+    if (!call.progressed || Now() < progress_reported + kProgressReportInterval) return;
+    progress_reported = Now();
+    call.progressed();
+  }
+  // Returns how the try has ended, and bills it.
+  TryResult ReadResponse(ResponseReader::TransferEnd how, const std::string& why) {
+    long status = 0;
+    long sent = 0;
+    curl_off_t retry_after = 0;
+    curl_easy_getinfo(transfer->easy(), CURLINFO_RESPONSE_CODE, &status);
+    curl_easy_getinfo(transfer->easy(), CURLINFO_REQUEST_SIZE, &sent);
+    curl_easy_getinfo(transfer->easy(), CURLINFO_RETRY_AFTER, &retry_after);
+    if (how == ResponseReader::TransferEnd::kWhole)
+      PassOn(response->UnfinishedEvent());
+    else if (sent == 0)
+      how = ResponseReader::TransferEnd::kNotSent;
+    TryResult result = response->End(how, static_cast<int>(status), why, Now() - began);
+    if (retry_after > 0)
+      result.end.retry_after = std::min<Duration>(
+          kLongestRetryAfter, std::chrono::seconds(std::min<curl_off_t>(retry_after, 3600)));
+    if (call.bill && !is_lookup()) call.bill->Add(result.billed);
+    return result;
   }
 };
 
@@ -141,6 +180,7 @@ struct ModelClient::Loop {
   std::map<CURL*, std::shared_ptr<Question>> open;
   std::map<CURL*, std::unique_ptr<LoadPoll>> polls;
   std::map<const Replica*, TimePoint> avoided_until;
+  std::map<const ModelServer*, TimePoint> last_output;  // It is TimePoint() before the first.
 
   ~Loop() {
     for (auto& [easy, question] : open) curl_multi_remove_handle(multi, easy);
@@ -175,6 +215,7 @@ struct ModelClient::Loop {
     const auto found = open.find(easy);
     curl_multi_remove_handle(multi, easy);
     found->second->transfer.reset();
+    found->second->response.reset();
     open.erase(found);
   }
 };
@@ -196,19 +237,20 @@ void ModelClient::Loop::Begin(const std::shared_ptr<Question>& question, size_t 
   if (!question->tries) question->tries.emplace(server.rules, Now());
   question->replica = replica;
   question->replica_index = replica_index;
-  question->received.clear();
-  question->too_large = false;
+  question->response.emplace(ResponseReader::Request{
+      question->call.dialect, replica->server.key, MostTokens(question->call.body),
+      question->call.max_tokens, question->call.observer.hides_usage});
+  question->servers_last_output = &last_output[&server];
+  question->began = Now();
+  question->deadline =
+      Now() +
+      (question->is_lookup() && !question->loads_model() ? kLookupTimeout : question->timeout);
   question->transfer.emplace(
       replica->server, question->Url(),
       question->tokenize_request.empty() ? question->call.body : question->tokenize_request,
-      question->is_lookup() && !question->loads_model() ? kLookupTimeout : question->timeout,
+      Duration::zero(),  // EndSilentTries takes the place of libcurl's timeout.
       [](char* bytes, size_t one, size_t count, void* to) -> size_t {
-        auto* asked = static_cast<Question*>(to);
-        asked->too_large = asked->received.size() + one * count > kMostReplyBytes;
-        if (asked->too_large) return 0;  // ends the transfer
-        asked->received.append(bytes, one * count);
-        asked->PassOn({bytes, one * count});
-        return one * count;
+        return static_cast<Question*>(to)->Receive({bytes, one * count}) ? one * count : 0;
       },
       question.get());
   for (const std::string& header : question->call.headers) question->transfer->AddHeader(header);
@@ -242,8 +284,9 @@ void ModelClient::Ask(uint64_t id, const ModelServer& server, std::vector<size_t
   question->server = &server;
   question->replicas = std::move(replicas);
   question->waits_if_down = waits_if_down;
-  question->timeout =
-      server.ReplyTimeout(call.max_tokens > 0 ? call.max_tokens : kUnlimitedReplyTokens);
+  if (call.max_tokens <= 0) call.max_tokens = kUnlimitedReplyTokens;
+  question->timeout = server.ReplyTimeout(call.max_tokens);
+  question->progress_reported = Now();
   if (call.special_tokens) question->doubtful_words = SpecialTokens::DoubtfulWords(call.body);
   question->call = std::move(call);
   question->done = std::move(done);
@@ -294,6 +337,7 @@ std::optional<ServerLoad> ModelClient::LoadOf(const ModelServer& server) {
 void ModelClient::EndDropped() {
   for (const std::shared_ptr<Question>& question : std::exchange(dropped_, {})) {
     if (!question->transfer) continue;
+    question->ReadResponse(ResponseReader::TransferEnd::kAbandoned, "");
     if (!question->is_lookup()) pools_.at(question->server).Ended(question->replica_index, false);
     loop_->End(question->transfer->easy());
   }
@@ -378,71 +422,93 @@ void ModelClient::EndWordLookup(const std::shared_ptr<Question>& question,
 
 namespace {
 
-struct Ended {
-  TryEnd end;
-  std::string why;
-  std::optional<ModelReply> reply;
-};
-
-// How the try ended, from what libcurl and the server say of it.
-Ended Judge(CURL* easy, CURLcode code, bool too_large, const std::string& received,
-            const Dialect& dialect, const std::string& key) {
-  Ended ended;
-  if (too_large) {
-    ended.end.kind = TryEnd::Kind::kBroken;
-    ended.why = fmt::format("the reply is larger than {} MiB", ModelClient::kMostReplyBytes >> 20);
-    return ended;
-  }
-  if (code != CURLE_OK) {
-    long sent = 0;  // nothing was ever asked: it was not there
-    curl_easy_getinfo(easy, CURLINFO_REQUEST_SIZE, &sent);
-    ended.end.kind = sent == 0 ? TryEnd::Kind::kAway : TryEnd::Kind::kBroken;
-    ended.why = curl_easy_strerror(code);
-    return ended;
-  }
-  long status = 0;
-  curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
-  ended.end.status = static_cast<int>(status);
-  ended.end.kind = KindOfStatus(ended.end.status);
-  curl_off_t retry_after = 0;
-  if (curl_easy_getinfo(easy, CURLINFO_RETRY_AFTER, &retry_after) == CURLE_OK && retry_after > 0)
-    ended.end.retry_after = std::min<Duration>(
-        kLongestRetryAfter, std::chrono::seconds(std::min<curl_off_t>(retry_after, 3600)));
-  if (ended.end.kind != TryEnd::Kind::kReplied) {
-    ended.why = DescribeRefusal({ended.end.status, received}, key);
-    const std::string advice = RejectedFieldAdvice(dialect, ended.why);
-    ended.end.rejects_field = !advice.empty();
-    if (ended.end.rejects_field) ended.why += (ended.why.ends_with('.') ? " " : ". ") + advice;
-    if (IsUnknownAdapter(received)) ended.end.status = 404;
-    ended.end.out_of_quota = IsOutOfQuota(received);
-    if (IsPausedRefusal(ended.end.status, received)) ended.end.kind = TryEnd::Kind::kPaused;
-    return ended;
-  }
-  const Result<std::string> body =
-      IsEventStream(easy) ? ReplyOfEvents(dialect.api, received) : received;
-  Result<ModelReply> reply =
-      body.and_then([&](const std::string& whole) { return ReadReply(whole, dialect.api); });
-  if (reply) {
-    ended.reply = std::move(*reply);
-    ended.reply->body = *body;
-  } else {
-    ended.end.kind = TryEnd::Kind::kBroken;
-    ended.why = reply.error().message;
-  }
-  return ended;
+// Many servers lack a lookup's route, so any response ends it, unless a retry may get a better one.
+void AcceptAnyResponse(TryResult& result, const std::string& body) {
+  constexpr int kInternalServerError = 500;
+  if (result.status == 0 || result.status == kInternalServerError ||
+      (KindOfStatus(result.status) == TryEnd::Kind::kAway && !result.end.out_of_quota))
+    return;
+  result = {.reply = ModelReply{.body = body}};
 }
 
-// Many servers lack a lookup's route, so any response ends it, unless a retry may get a better one.
-void AcceptAnyResponse(Ended& ended, const std::string& received) {
-  constexpr int kInternalServerError = 500;
-  const TryEnd& end = ended.end;
-  if (end.status == 0 || end.status == kInternalServerError ||
-      (KindOfStatus(end.status) == TryEnd::Kind::kAway && !end.out_of_quota))
-    return;
-  ended = {.end = {}, .why = "", .reply = ModelReply{.body = received}};
+// `after` is not kAgain.
+ModelAnswer AnswerOfLastTry(TryResult result, AfterTry after) {
+  if (after == AfterTry::kDone) return *std::move(result.reply);
+  if (after == AfterTry::kLost)
+    return LostReply{result.why, result.status, result.body, result.fault};
+  const TryEnd& end = result.end;
+  const bool may_pass =
+      end.kind == TryEnd::Kind::kPaused || (end.kind == TryEnd::Kind::kAway && !end.out_of_quota);
+  return NoModel{result.why,       end.status == 404, may_pass,
+                 end.out_of_quota, end.status,        result.body};
 }
 
 }  // namespace
+
+void ModelClient::EndTransfer(void* easy, ResponseReader::TransferEnd transfer,
+                              const std::string& why) {
+  const std::shared_ptr<Question> question = loop_->open.at(easy);
+  const ModelServer& server = *question->server;
+  TryResult result = question->ReadResponse(transfer, why);
+  const std::string lookup = question->is_lookup() ? question->response->body() : "";
+  if (question->is_lookup()) AcceptAnyResponse(result, lookup);
+  const TryEnd end = result.end;
+  const bool away = end.kind == TryEnd::Kind::kAway;
+  if (away) loop_->avoided_until[question->replica] = Now() + kAvoidReplica;
+  const bool fails_over = away && loop_->CanFailOver(*question);
+  loop_->End(easy);
+  TimePoint& last_output = *question->servers_last_output;
+  if (result.reply && !question->is_lookup()) last_output = Now();
+  const bool has_generated = last_output != TimePoint();
+  AfterTry after;
+  {
+    const std::lock_guard lock(mutex_);
+    question->EndTry(pools_.at(&server), result.reply ? &*result.reply : nullptr);
+    if (question->dropped) return;
+    after = question->tries->After(Now(), end,
+                                   has_generated ? std::optional(last_output) : std::nullopt);
+    if (away && end.status == 0 && !fails_over && !question->waits_if_down)
+      after = AfterTry::kRefused;
+    const bool is_busy =
+        away && end.status != 0 && !end.out_of_quota && (end.status == 429 || has_generated);
+    if (is_busy && question->call.observer.retries) after = AfterTry::kAgain;
+    if (question->has_streamed && after != AfterTry::kDone && !end.out_of_quota)
+      after = AfterTry::kLost;
+    if (!question->tokenize_request.empty() && !away && after != AfterTry::kAgain)
+      return EndWordLookup(question, lookup);
+    question->not_before = Now() + (fails_over ? Duration() : question->tries->wait());
+    if (after == AfterTry::kAgain) unsent_[question->id] = question;
+    if (after != AfterTry::kAgain) questions_.erase(question->id);
+  }
+  if (after != AfterTry::kDone && !(end.kind == TryEnd::Kind::kPaused && after == AfterTry::kAgain))
+    LogWarn("model_did_not_reply", {{"model", server.name},
+                                    {"why", result.why},
+                                    {"then", after == AfterTry::kAgain  ? "tried again"
+                                             : after == AfterTry::kLost ? "the turn is lost"
+                                                                        : "given up"}});
+  if (after != AfterTry::kAgain)
+    return question->done(AnswerOfLastTry(std::move(result), after),
+                          std::move(question->failed_tries));
+  if (end.kind == TryEnd::Kind::kBroken && !question->is_lookup())
+    AddSetAside({result.fault, 1, {}, result.why}, question->failed_tries);
+  question->ReportProgress();
+  if (question->call.observer.retries)
+    question->call.observer.retries(end.status, question->not_before - Now());
+}
+
+TimePoint ModelClient::EndSilentTries() {
+  const TimePoint now = Now();
+  TimePoint next = TimePoint::max();
+  std::vector<CURL*> silent;
+  for (const auto& [easy, question] : loop_->open) {
+    next = std::min(next, question->deadline);
+    if (question->deadline <= now) silent.push_back(easy);
+  }
+  for (CURL* easy : silent)
+    EndTransfer(easy, ResponseReader::TransferEnd::kTimedOut,
+                curl_easy_strerror(CURLE_OPERATION_TIMEDOUT));
+  return next;
+}
 
 void ModelClient::Run() {
   Loop& loop = *loop_;
@@ -462,70 +528,17 @@ void ModelClient::Run() {
       if (message->msg != CURLMSG_DONE) continue;
       ended_any = true;
       CURL* easy = message->easy_handle;
+      const CURLcode code = message->data.result;
       if (loop.polls.contains(easy)) {
         const std::lock_guard lock(mutex_);
-        EndPoll(easy, message->data.result == CURLE_OK);
+        EndPoll(easy, code == CURLE_OK);
         continue;
       }
-      const std::shared_ptr<Question> question = loop.open.at(easy);
-      Ended ended = Judge(easy, message->data.result, question->too_large, question->received,
-                          *question->call.dialect, question->replica->server.key);
-      if (question->is_lookup())
-        AcceptAnyResponse(ended, question->received);
-      else if (message->data.result == CURLE_OPERATION_TIMEDOUT &&
-               ended.end.kind == TryEnd::Kind::kBroken)
-        ++question->timeouts;
-      const ModelServer& server = *question->server;
-      ended.why = WithoutKey(std::move(ended.why), question->replica->server.key);
-      const bool away = ended.end.kind == TryEnd::Kind::kAway;
-      if (away) loop.avoided_until[question->replica] = Now() + kAvoidReplica;
-      const bool fails_over = away && loop.CanFailOver(*question);
-      loop.End(easy);
-      AfterTry after;
-      {
-        const std::lock_guard lock(mutex_);
-        question->EndTry(pools_.at(&server), ended.reply ? &*ended.reply : nullptr);
-        if (question->dropped) continue;
-        const auto replied = replied_.find(question->server);
-        after = question->tries->After(
-            Now(), ended.end,
-            replied == replied_.end() ? std::nullopt : std::optional(replied->second));
-        if (away && ended.end.status == 0 && !fails_over && !question->waits_if_down)
-          after = AfterTry::kRefused;
-        const bool is_busy = away && ended.end.status != 0 && !ended.end.out_of_quota &&
-                             (ended.end.status == 429 || replied != replied_.end());
-        if (is_busy && question->call.observer.retries) after = AfterTry::kAgain;
-        if (question->has_streamed && after != AfterTry::kDone) after = AfterTry::kLost;
-        if (!question->tokenize_request.empty() && !away && after != AfterTry::kAgain) {
-          EndWordLookup(question, question->received);
-          continue;
-        }
-        question->not_before = Now() + (fails_over ? Duration() : question->tries->wait());
-        if (after == AfterTry::kAgain) unsent_[question->id] = question;
-        if (after != AfterTry::kAgain) questions_.erase(question->id);
-        if (after == AfterTry::kDone && !question->is_lookup()) replied_[question->server] = Now();
-      }
-      const bool paused = ended.end.kind == TryEnd::Kind::kPaused;
-      if (after != AfterTry::kDone && !(paused && after == AfterTry::kAgain))
-        LogWarn("model_did_not_reply", {{"model", server.name},
-                                        {"why", ended.why},
-                                        {"then", after == AfterTry::kAgain  ? "tried again"
-                                                 : after == AfterTry::kLost ? "the turn is lost"
-                                                                            : "given up"}});
-      if (after == AfterTry::kDone) question->done(std::move(*ended.reply), question->timeouts);
-      if (after == AfterTry::kAgain && question->call.observer.retries)
-        question->call.observer.retries(ended.end.status, question->not_before - Now());
-      const std::string refusal =
-          ended.end.status >= 400 ? WithoutKey(question->received, question->replica->server.key)
-                                  : "";
-      if (after == AfterTry::kLost)
-        question->done(LostReply{ended.why, ended.end.status, refusal}, question->timeouts);
-      if (after == AfterTry::kRefused)
-        question->done(
-            NoModel{ended.why, ended.end.status == 404, paused || (away && !ended.end.out_of_quota),
-                    ended.end.out_of_quota, ended.end.status, refusal},
-            question->timeouts);
+      using TransferEnd = ResponseReader::TransferEnd;
+      EndTransfer(easy, code == CURLE_OK ? TransferEnd::kWhole : TransferEnd::kBroke,
+                  curl_easy_strerror(code));
     }
+    next = std::min(next, EndSilentTries());
     if (ended_any) continue;
     const long wait = std::clamp<long>(Ms(next - Now()), 0, kIdleMs);
     curl_multi_poll(loop.multi, nullptr, 0, static_cast<int>(wait), nullptr);

@@ -18,7 +18,9 @@
 
 #include "common/serving/core/special_tokens.h"
 #include "common/serving/model_list.h"
+#include "policy/llm/bill.h"
 #include "policy/llm/core/replica_pool.h"
+#include "policy/llm/response_reader.h"
 
 namespace warpsmith {
 
@@ -26,6 +28,7 @@ struct LostReply {  // nothing came that could be used: this turn is lost, the n
   std::string why;
   int status = 0;         // of the last HTTP response, if there was one
   std::string body = {};  // It is that response's, without the key.
+  SetAsideReason fault = SetAsideReason::kBrokenReply;
 };
 struct NoModel {  // nothing will come
   std::string why;
@@ -45,6 +48,8 @@ struct CallObserver {
   // Learns that an attempt has failed, and that the next starts after `wait`. If it is set, a
   // rate limit or an overload is waited out until the call is dropped.
   std::function<void(int status, Duration wait)> retries = {};
+  // The agent has not asked for the stream's usage, and may not expect a chunk without choices.
+  bool hides_usage = false;
 };
 
 // An episode's requests share this record of where their prefix is cached.
@@ -73,15 +78,16 @@ struct ReplicaCall {
   std::shared_ptr<SpecialTokens> special_tokens = {};
   // The call gets the server's list of models, as the reply's `body`. It may be an error page.
   bool lists_models = false;
+  std::shared_ptr<Bill> bill = {};  // It gets the tokens of every try, even of a dropped call.
+  // It runs on the client's thread every few seconds while the reply grows or the call is retried.
+  std::function<void()> progressed = {};
 };
 
 class ModelClient {
  public:
   // Called once for each question that is not dropped, on the client's thread; it must not block.
-  // `timeouts` counts the requests for it that timed out, which a server may still charge for.
-  using Done = std::function<void(ModelAnswer answer, int timeouts)>;
-
-  static constexpr size_t kMostReplyBytes = 64 << 20;  // prompt ids and log-probabilities included
+  // `failed_tries` counts the broken, late and oversized tries before the last one.
+  using Done = std::function<void(ModelAnswer answer, std::vector<SetAsideItems> failed_tries)>;
 
   ModelClient();
   ~ModelClient();  // drops all that is open
@@ -103,6 +109,9 @@ class ModelClient {
   struct Loop;
 
   void Run();
+  void EndTransfer(void* easy, ResponseReader::TransferEnd transfer, const std::string& why);
+  // Ends the tries that have had no output for their timeout. Returns when the next one is due.
+  TimePoint EndSilentTries();
   // These need `mutex_`. The first two return when they are next due.
   TimePoint StartQuestions();
   TimePoint StartPolls();
@@ -117,7 +126,6 @@ class ModelClient {
   std::map<uint64_t, std::shared_ptr<Question>> unsent_;  // These are in the order they came.
   std::vector<std::shared_ptr<Question>> dropped_;
   std::map<const ModelServer*, ReplicaPool> pools_;
-  std::map<const ModelServer*, TimePoint> replied_;  // when each last did
 
   std::unique_ptr<Loop> loop_;
   std::thread thread_;

@@ -8,6 +8,7 @@
 
 #include "common/net/http_listener.h"
 #include "common/runtime/bounded_queue.h"
+#include "common/serving/http_call.h"
 
 namespace warpsmith {
 namespace {
@@ -74,7 +75,7 @@ class ModelClientTest : public ::testing::Test {
   void Ask(const std::vector<size_t>& replicas, CachedReplica cached = {}) {
     client_.Ask(++last_id_, model_, replicas, true,
                 {.dialect = model_.dialect, .body = "{}", .cached = std::move(cached)},
-                [this](const ModelAnswer& answer, int) {
+                [this](const ModelAnswer& answer, const auto&) {
                   answers_.Push(std::holds_alternative<ModelReply>(answer));
                 });
   }
@@ -130,6 +131,44 @@ TEST_F(ModelClientTest, APausedReplicaKeepsItsRequestAndCausesNoBackoff) {
   Ask({0, 1});
   paused.AwaitRequests(1);
   Reply(paused);
+}
+
+TEST_F(ModelClientTest, ADroppedRequestIsBilled) {
+  HeldServer server;
+  model_.replicas = {server.AsReplica()};
+  const auto report = [this](const Spending& rest) { answers_.Push(rest.tokens >= 1000); };
+  client_.Ask(1, model_, {0}, true,
+              {.dialect = model_.dialect,
+               .body = std::string(3000, ' '),
+               .bill = std::make_shared<Bill>(TokenPrices(), report)},
+              [](const ModelAnswer&, const auto&) { ADD_FAILURE(); });
+  server.AwaitRequests(1);
+  client_.Drop(1);
+  EXPECT_EQ(answers_.PopFor(std::chrono::minutes(1)), true);
+}
+
+// The body is that of SGLang 1.0.
+TEST(CallWeightRoute, TellsAnUnflushedCacheFromARejectedLoad) {
+  ListeningSocket socket = ListenAt("127.0.0.1:0").value();
+  const Replica replica{.admin = {.url = fmt::format("http://127.0.0.1:{}/v1", socket.port)}};
+  const std::jthread http([&](const std::stop_token& stop) {
+    HttpListener(std::move(socket.fd), {})
+        .ServeInThreads(
+            [](const auto& request) {
+              return HttpListener::Reply{400, request.body};
+            },
+            stop);
+  });
+  const auto code = [&](const std::string& message) {
+    return CallWeightRoute({.dialect = FindDialect("sglang")}, replica, "/update_weights_from_disk",
+                           R"({"success": false, "message": ")" + message + R"("})")
+        .error()
+        .code;
+  };
+  EXPECT_EQ(code("Weights were updated, but the cache was not flushed because requests are still "
+                 "running or queued."),
+            ErrorCode::kCorrupt);
+  EXPECT_EQ(code("Failed to update weights. Rolling back."), ErrorCode::kInvalidInput);
 }
 
 TEST_F(ModelClientTest, AHostedModelKeepsItsConcurrencyAndIsNotPolled) {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <atomic>
 #include <map>
 #include <mutex>
 #include <utility>
@@ -10,11 +11,12 @@
 #include "common/base/random.h"
 #include "common/model/episodes/trajectory.h"
 #include "common/model/runs/policy_kind.h"
+#include "common/model/runs/set_aside.h"
 #include "common/serving/core/token_versions.h"
 #include "common/serving/core/weights_name.h"
 #include "common/serving/http_call.h"
 #include "common/wire/json.h"
-#include "policy/llm/core/prompt_data.h"
+#include "policy/llm/free_sampling_check.h"
 
 namespace warpsmith {
 namespace {
@@ -121,16 +123,36 @@ void RequestTrainedWeights(const WeightsAnnouncement& weights, ModelRequest& pro
   }
 }
 
-// `cached_tokens` are a part of `prompt_tokens`.
-void Charge(int64_t prompt_tokens, int64_t cached_tokens, int64_t reply_tokens,
-            const ModelServer& server, Spending& spent) {
-  cached_tokens = std::min(cached_tokens, prompt_tokens);
-  spent.tokens += prompt_tokens + reply_tokens;
-  spent.cost += (static_cast<double>(prompt_tokens - cached_tokens) * server.prompt_price +
-                 static_cast<double>(cached_tokens) * server.cached_price +
-                 static_cast<double>(reply_tokens) * server.reply_price) /
-                1e6;
+// A gateway ends a request that stays silent for minutes, as one without a stream does.
+void AdviseStreaming(ModelAnswer& answer) {
+  const auto advise = [](auto* failure) {
+    if (failure != nullptr && (failure->status == 504 || failure->status == 524))
+      failure->why +=
+          " (if the gateway ends long replies, set request = {stream = true} in the model list)";
+  };
+  advise(std::get_if<LostReply>(&answer));
+  advise(std::get_if<NoModel>(&answer));
 }
+
+StreamSupport StreamSupportOf(const ModelAnswer& answer) {
+  if (const auto* lost = std::get_if<LostReply>(&answer))
+    return StreamSupportShownBy(lost->status, lost->body);
+  const auto* none = std::get_if<NoModel>(&answer);
+  return none != nullptr ? StreamSupportShownBy(none->status, none->body)
+                         : StreamSupport::kWithUsage;
+}
+
+// Bills and calls use it on the client's thread, where they may outlive the policy.
+struct SharedListener {
+  std::mutex mutex;
+  Policy::Listener listener;
+
+  template <typename Function, typename Argument>
+  void Call(Function Policy::Listener::*function, const Argument& argument) {
+    const std::lock_guard lock(mutex);
+    if (listener.*function) (listener.*function)(argument);
+  }
+};
 
 }  // namespace
 
@@ -169,7 +191,8 @@ Generation SampledGeneration(ModelReply reply) {
 struct ModelSampler::Pending {
   Request request;
   Done done;
-  int64_t prompt_tokens = 0;                        // an upper bound
+  StreamSupport streaming = StreamSupport::kWithUsage;  // The request assumes this.
+  std::vector<SetAsideItems> failed_tries = {};
   std::optional<WeightsAnnouncement> weights = {};  // that it was sent for
   PushedWeights::Pin pin = {};                      // keeps those weights loaded
   int resends = 0;                                  // because a server lacked those weights
@@ -206,6 +229,9 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
       pending.pin = std::move(route->pin);
     }
     const Dialect* dialect = request.dialect != nullptr ? request.dialect : server.dialect;
+    pending.streaming = std::max(pending.streaming, streaming.load());
+    request.prompt.streams &= pending.streaming != StreamSupport::kNone;
+    request.prompt.asks_for_usage = pending.streaming == StreamSupport::kWithUsage;
     ReplicaCall call{dialect,
                      WriteRequest(*dialect, request.prompt),
                      request.prompt.max_tokens,
@@ -215,10 +241,13 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
     // The embedded server keeps a message's text as text by itself.
     if (server.training.server != "embedded" && dialect->api != ModelApi::kCompletions)
       call.special_tokens = special_tokens;
-    pending.prompt_tokens = MostTokens(call.body);
+    call.bill = request.bill;
+    call.progressed = [to = listener, id = request.id] {
+      to->Call(&Policy::Listener::progressed, id);
+    };
     client.Ask(request.id, server, std::move(replicas), !is_trained, std::move(call),
-               [self = shared_from_this(), pending](ModelAnswer answer, int timeouts) {
-                 self->Answered(pending, std::move(answer), timeouts);
+               [self = shared_from_this(), pending](ModelAnswer answer, const auto& failed_tries) {
+                 self->Answered(pending, std::move(answer), failed_tries);
                });
   }
 
@@ -238,8 +267,25 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
     for (Pending& pending : all) Dispatch(std::move(pending), false);
   }
 
-  void Answered(Pending pending, ModelAnswer answer, int timeouts) {
-    Sample sample{.answer = std::move(answer)};
+  void Answered(Pending pending, ModelAnswer answer, std::span<const SetAsideItems> failed_tries) {
+    for (const SetAsideItems& items : failed_tries) AddSetAside(items, pending.failed_tries);
+    const bool streamed = AsksForStream(pending.request.prompt);
+    if (const StreamSupport shown = StreamSupportOf(answer);
+        streamed && shown > pending.streaming) {
+      pending.streaming = shown;
+      return Dispatch(std::move(pending), false);
+    }
+    // Only a reply proves that the stream was the cause of the rejection.
+    if (std::holds_alternative<ModelReply>(answer))
+      streaming = std::max(pending.streaming, streaming.load());
+    if (!streamed && !is_trained) AdviseStreaming(answer);
+    Sample sample{.answer = std::move(answer),
+                  .bill = pending.request.bill,
+                  .failed_tries = pending.failed_tries};
+    if (std::string problem = sampling_check.problem(); !problem.empty())
+      return Finish(pending, Fail(ErrorCode::kInvalidInput,
+                                  fmt::format("model {} cannot be trained with tools: {}",
+                                              server.name, problem)));
     if (is_trained) sample.versions = SampledVersions(sample.answer, *pending.weights);
     const auto other_run = is_trained ? std::nullopt : TrainingRunOf(sample.answer);
     if (other_run && !pending.weights)
@@ -255,13 +301,6 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
                                               "check that `url` and `puller` name the same server",
                                               server.name, DescribeWeights(*pending.weights))));
     }
-    Charge(timeouts * pending.prompt_tokens, 0, timeouts * pending.request.prompt.max_tokens,
-           server, sample.spent);
-    if (const auto* reply = std::get_if<ModelReply>(&sample.answer))
-      Charge(reply->prompt_tokens > 0 ? reply->prompt_tokens : pending.prompt_tokens,
-             reply->cached_tokens,
-             reply->tokens > 0 ? reply->tokens : MostTokens(reply->reasoning + reply->text), server,
-             sample.spent);
     Finish(pending, std::move(sample));
   }
 
@@ -276,6 +315,9 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
   ModelClient& client;
   const std::shared_ptr<SpecialTokens> special_tokens = std::make_shared<SpecialTokens>();
   const bool is_trained;
+  const std::shared_ptr<SharedListener> listener = std::make_shared<SharedListener>();
+  FreeSamplingCheck sampling_check{server};
+  std::atomic<StreamSupport> streaming = StreamSupport::kWithUsage;
   std::mutex mutex;                                      // guards what follows
   PushedWeights* weights = nullptr;                      // It is valid while any request is open.
   PushedWeights* validated_weights = nullptr;            // Only a trained model has it.
@@ -291,7 +333,9 @@ ModelSampler::ModelSampler(const PolicySpec& spec, const ModelServer& server, Mo
                 .top_p = SamplingField(spec, "top_p", server),
                 .single_call = server.checkpoints.empty(),  // else a trainer uses the sample
                 .field_names = server.field_names,
-                .extra = server.extra},
+                .extra = server.extra,
+                // The other dialects need a whole reply for its token ids.
+                .streams = server.dialect->wants.empty()},
       is_trained_(spec.kind == kTrainedLlm),
       sends_seed_(SendsSeed(spec, server)),
       sets_context_(spec.settings.contains("context_tokens")),
@@ -312,6 +356,7 @@ ModelSampler::ModelSampler(const PolicySpec& spec, const ModelServer& server, Mo
 }
 
 ModelSampler::~ModelSampler() {
+  Listen({});
   const std::lock_guard lock(requests_->mutex);
   for (const auto& [id, exact] : std::exchange(requests_->open, {})) requests_->client.Drop(id);
   requests_->waiting.clear();
@@ -325,7 +370,25 @@ ModelRequest ModelSampler::Settings(uint64_t seed) const {
   return request;
 }
 
+void ModelSampler::Listen(const Policy::Listener& listener) {
+  const std::lock_guard lock(requests_->listener->mutex);
+  requests_->listener->listener = listener;
+}
+
+std::shared_ptr<Bill> ModelSampler::NewBill() const {
+  // No provider bills a trained model's abandoned requests, which may also be a validation's.
+  return std::make_shared<Bill>(
+      requests_->server.prices,
+      [to = requests_->listener, is_trained = is_trained_](const Spending& rest) {
+        if (!is_trained) to->Call(&Policy::Listener::unrecorded, rest);
+      });
+}
+
 void ModelSampler::Send(Request request, Done done) {
+  if (!request.bill) request.bill = NewBill();
+  const bool may_have_tools = !request.prompt.tools.empty() || !request.prompt.agent_fields.empty();
+  if (is_trained_ && may_have_tools && requests_->server.training.server != "embedded")
+    requests_->sampling_check.Start();
   {
     const std::lock_guard lock(requests_->mutex);
     requests_->open[request.id] = request.exact_version;

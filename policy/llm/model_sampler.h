@@ -11,6 +11,8 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "policy/core/policy.h"
+#include "policy/llm/bill.h"
 #include "policy/llm/context_length.h"
 #include "policy/llm/model_room.h"
 #include "policy/llm/pushed_weights.h"
@@ -38,13 +40,16 @@ class ModelSampler {
     CallObserver observer = {};
     CachedReplica cached = {};
     bool exact_version = false;  // The reply must not come from newer weights than `oldest` either.
+    std::shared_ptr<Bill> bill = {};  // The default is a new one.
   };
   struct Sample {
     ModelAnswer answer;
-    std::vector<VersionSpan> versions;  // Only a trained model has them.
-    Spending spent;                     // This includes the attempts that timed out.
+    std::vector<VersionSpan> versions;        // Only a trained model has them.
+    std::shared_ptr<Bill> bill;               // It includes the failed tries.
+    std::vector<SetAsideItems> failed_tries;  // It lacks the try that `answer` describes.
   };
   // kNotFound: Follow has not been called. kUnavailable: the servers cannot load the weights.
+  // kInvalidInput: a server of a trained model constrains decoding.
   // It is called once, on any thread and with no lock held, and must not block. A request that is
   // dropped or outlives the sampler may still get its call.
   using Done = std::function<void(Result<Sample>)>;
@@ -58,6 +63,9 @@ class ModelSampler {
   [[nodiscard]] ModelRequest Settings(uint64_t seed) const;
   [[nodiscard]] ContextLength& context() { return context_; }
   [[nodiscard]] const ContextLength& context() const { return context_; }
+  // The listener is not called after the sampler's destruction.
+  void Listen(const Policy::Listener& listener);
+  [[nodiscard]] std::shared_ptr<Bill> NewBill() const;
   void Send(Request request, Done done);
   void Drop(uint64_t id);
   void EndEpisode(const EpisodeCache& cache);

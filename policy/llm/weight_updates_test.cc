@@ -44,6 +44,7 @@ struct FakeServer {
         return refuse(dies ? ErrorCode::kUnavailable : ErrorCode::kInvalidInput);
       }
       weights = std::filesystem::path(from).filename();
+      if (unflushed_loads > 0 && unflushed_loads-- > 0) return refuse(ErrorCode::kCorrupt);
       if (!vllm) version = body["weight_version"].get<std::string>();
     }
     return "{}";
@@ -56,6 +57,7 @@ struct FakeServer {
   std::string weights = "base", version = "default", bad = "nothing is";
   bool paused = false, away = false, dies = false;  // in the middle of an update
   bool answers_pause = true;
+  int unflushed_loads = 0;  // SGLang keeps its KV cache and the old name after so many loads.
   std::vector<std::string> asked;
 };
 
@@ -223,6 +225,28 @@ TEST_P(WeightUpdatesTest, APauseWithoutAnAnswerLeavesNoServerPaused) {
   Look(updates_);
   EXPECT_FALSE(server_.paused);
   EXPECT_EQ(server_.weights, "base");
+}
+
+class SglangUpdates : public WeightUpdatesTest {};
+INSTANTIATE_TEST_SUITE_P(Dialects, SglangUpdates, ::testing::Values("sglang"));
+
+TEST_P(SglangUpdates, AnUnflushedCacheIsNoRollback) {
+  server_.unflushed_loads = 1;
+  Save("checkpoint-2");
+  Look(updates_);
+  EXPECT_EQ(NumberIn(server_.version), 2U);
+  EXPECT_FALSE(server_.paused);
+  EXPECT_EQ(updates_.failure(), "");
+
+  server_.unflushed_loads = 2;
+  Save("checkpoint-3");
+  Look(updates_);
+  EXPECT_TRUE(server_.paused) << "It must not sample new weights with the old cache.";
+  EXPECT_EQ(server_.version, WeightReloader::kLoading);
+  EXPECT_THAT(updates_.failure(), HasSubstr("KV cache of its old weights"));
+  Look(updates_);
+  EXPECT_EQ(NumberIn(server_.version), 3U);
+  EXPECT_FALSE(server_.paused);
 }
 
 TEST_P(VllmUpdates, AServerThatTakesNothingBackWritesNothing) {

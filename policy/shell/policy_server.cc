@@ -39,6 +39,11 @@ PolicyServer::Entry* PolicyServer::Find(RunId run, const PolicySpec& spec) {
     Answered(spec, id, std::move(move));
   });
   if (!policy) return nullptr;
+  policy->Listen({.progressed = [this](uint64_t id) { say_(MoveProgress{id}); },
+                  .unrecorded =
+                      [this, run](const Spending& spent) {
+                        say_(UnrecordedSpending{run, spent});
+                      }});
   for (auto it = entries_.end(); entries_.size() >= max_runs_ && it != entries_.begin();)
     if (--it; it->open == 0) it = entries_.erase(it);
   entries_.push_front({run, std::move(policy)});

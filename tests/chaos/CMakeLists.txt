@@ -20,6 +20,13 @@ if(WARPSMITH_TORCH)
   set_tests_properties(Chaos.NothingIsLostWithAStandby PROPERTIES LABELS "chaos,full" TIMEOUT 1200)
   add_test(NAME Chaos.NothingIsLostInAnOperatorsMistakes COMMAND ${run} --mistakes --faults 30)
   set_tests_properties(Chaos.NothingIsLostInAnOperatorsMistakes PROPERTIES LABELS "chaos,full" TIMEOUT 2400)
+  add_test(NAME Chaos.NoSpoiledReplyIsTrainedOn COMMAND ${run} --spoil 6)
+  set_tests_properties(Chaos.NoSpoiledReplyIsTrainedOn PROPERTIES LABELS chaos TIMEOUT 400)
+  add_test(NAME Chaos.NoSpoiledReplyIsTrainedOnAtTwoPercent COMMAND ${run} --spoil --seed 2)
+  set_tests_properties(Chaos.NoSpoiledReplyIsTrainedOnAtTwoPercent PROPERTIES LABELS "chaos,full" TIMEOUT 1200)
+  add_test(NAME Chaos.NoSpoiledReplyIsTrainedOnThroughAnAgent COMMAND ${run} --spoil 4 --agent)
+  set_tests_properties(Chaos.NoSpoiledReplyIsTrainedOnThroughAnAgent PROPERTIES
+    LABELS "chaos,full" TIMEOUT 1200 SKIP_RETURN_CODE 77)
   foreach(device simulated host)
     add_test(NAME Chaos.AKilledUpLeavesNothingBehind.${device}
       COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/killed_up.py

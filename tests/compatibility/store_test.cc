@@ -154,8 +154,9 @@ TEST(KilledStores, TellTheHistoryAndTheBestKernelsOfRunsThatHadEnded) {
       expected.erase("spec");      // The coordinator adds it too.
       expected.erase("episodes");  // They need other queries; resume_test.py checks them.
       expected.erase("validation_examples");  // They need other queries too.
-      ExpectSays(Json::parse(RunJson(std::get<History>(history), std::get<BestTable>(best))),
-                 expected, "run");
+      ExpectSays(
+          Json::parse(RunJson(std::get<History>(history), ReportRows(std::get<BestTable>(best)))),
+          expected, "run");
       ExpectSamplesOfHistory(killed, run, std::get<History>(history),
                              told["status"]["state"] == "complete");
     }

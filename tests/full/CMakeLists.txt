@@ -23,7 +23,7 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
     LABELS full TIMEOUT 3600 SKIP_RETURN_CODE 77 RUN_SERIAL TRUE)
   # The libraries that python/ has adapters for.
   foreach(library trl verl areal openenv verifiers verl_episodes chat_templates slime wandb
-                  transformers_4 flashinfer_bench)
+                  transformers_4 flashinfer_bench trl_losses)
     add_test(NAME Trainers.${library}
       COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/trainers.py
               $<TARGET_FILE:warpsmith> ${PROJECT_BINARY_DIR}/trainers ${library})

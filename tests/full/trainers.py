@@ -30,6 +30,7 @@ CHECKS = {  # the environment, what to install in it, and the script in adapters
     "slime": ("slime", ["ray==2.61.0", "pylatexenc==2.11", "trl==1.20.0"], "slime_episodes.py"),
     "transformers_4": ("transformers_4", ["transformers==4.57.6"], "transformers_4.py"),
     "flashinfer_bench": ("flashinfer_bench", ["flashinfer-bench==0.1.2"], "flashinfer_solutions.py"),
+    "trl_losses": ("trl", ["trl==1.20.0"], "trl_losses.py"),
     "wandb": ("wandb", ["wandb==0.32.0"], "wandb_offline.py"),
 }
 LIBRARIES = {  # what to install, the example, and what it must say
@@ -76,6 +77,7 @@ def main():
     variables = {"slime": {"PYTHONPATH": slime_path()}} if "slime" in names else {}
     ours = {"WARPSMITH_PYTHON": sys.executable, "WARPSMITH_BIN": str(warpsmith.parent)}
     variables |= {"transformers_4": ours, "flashinfer_bench": ours}
+    variables["trl_losses"] = {"PYTHONPATH": f"{ROOT / 'engine'}:{ROOT / 'engine' / 'tests'}"}
     with tempfile.TemporaryDirectory() as scratch:
         house = pathlib.Path(scratch)
         with cluster_up(warpsmith, house, "--device=host", log=folder / "up.log"):

@@ -94,11 +94,15 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   set_tests_properties(ServedModel.GoodBadSlowDyingAndLying PROPERTIES LABELS integration TIMEOUT 900 ${cache})
   add_test(NAME ServedModel.HostedProviders
     COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/served_model/test_hosted.py)
+  add_test(NAME ServedModel.LongReplies
+    COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/served_model/test_long_replies.py)
   add_test(NAME ServedModel.Archive
     COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/served_model/test_archive.py)
   add_test(NAME ServedModel.PythonBuildsTheSamePrompts
     COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/served_model/test_same_prompts.py)
-  set_tests_properties(ServedModel.HostedProviders ServedModel.Archive ServedModel.PythonBuildsTheSamePrompts PROPERTIES
+  add_test(NAME ServedModel.UnusableItems
+    COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/served_model/test_unusable_items.py)
+  set_tests_properties(ServedModel.HostedProviders ServedModel.LongReplies ServedModel.UnusableItems ServedModel.Archive ServedModel.PythonBuildsTheSamePrompts PROPERTIES
     LABELS integration TIMEOUT 300
     ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src:${PROJECT_SOURCE_DIR}/tests/support;PYTHONDONTWRITEBYTECODE=1")
 endif()
@@ -142,8 +146,8 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   list(TRANSFORM path PREPEND ${PROJECT_SOURCE_DIR}/)
   list(JOIN path : path)
   foreach(part tenants managed_services sign_on postgres object_store networks)
-    add_test(NAME SharedCluster.${part}
-      COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/shared_cluster/test_${part}.py -k "not test_full_")
+    file(GLOB modules CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/shared_cluster/test_${part}*.py)
+    add_test(NAME SharedCluster.${part} COMMAND ${pytest} ${modules} -k "not test_full_")
     list(APPEND shared_cluster SharedCluster.${part})
   endforeach()
   add_test(NAME SharedCluster.KubernetesAndLanguageModels COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/shared_cluster -k test_full_)
@@ -251,6 +255,17 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
     ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${path};PYTHONDONTWRITEBYTECODE=1;XDG_CACHE_HOME=${PROJECT_BINARY_DIR}/cache")
   set_tests_properties(Agents.RealAndHostile PROPERTIES COST 170)
   set_tests_properties(Agents.OptimizeAndOtherForms PROPERTIES LABELS "integration,full" TIMEOUT 2400)
+endif()
+
+# Scripted runs raise their alarms. Tests whose names begin with test_full_ are long.
+if(WARPSMITH_TORCH AND TARGET warpsmith)
+  set(alarms ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/alarms)
+  add_test(NAME Alarms.NameRisingTruncation COMMAND ${alarms} -k "not test_full_")
+  add_test(NAME Alarms.NameEachFailureAndNoHealthyRun COMMAND ${alarms} -k test_full_)
+  set_tests_properties(Alarms.NameRisingTruncation Alarms.NameEachFailureAndNoHealthyRun PROPERTIES TIMEOUT 1800
+    ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support;PYTHONDONTWRITEBYTECODE=1")
+  set_tests_properties(Alarms.NameRisingTruncation PROPERTIES LABELS integration)
+  set_tests_properties(Alarms.NameEachFailureAndNoHealthyRun PROPERTIES LABELS full)
 endif()
 
 # The learner trains a language model. Tests whose names begin with test_full_ are long.

@@ -136,6 +136,7 @@ def test_scaling_the_servers_restarts_their_clients_but_no_server_or_trainer(
         ("vllm", False, {"--enable-lora", "VLLM_ALLOW_RUNTIME_LORA_UPDATING", "VLLM_API_KEY"}),
         ("vllm", False, {"--max-loras=8", "VLLM_RUNTIME_LORA_ALLOWED_PATH_PREFIXES"}),
         ("vllm", True, {"VLLM_SERVER_DEV_MODE", "VLLM_API_KEY"}),
+        ("vllm", True, {"VLLM_ENFORCE_STRICT_TOOL_CALLING"}),
         ("sglang", False, {"--enable-lora", "--lora-target-modules=all", "MODEL_ADMIN_KEY"}),
         ("sglang", False, {"--disable-shared-experts-fusion"}),
         ("embedded", False, {"warpsmith_engine.serve", "VLLM_API_KEY"}),

@@ -103,6 +103,18 @@ tests:
     promql_expr_test:
       - {expr: 'count(ALERTS{alertname="WarpsmithLearnerStarved",alertstate="firing"})', eval_time: 80m}
       - {expr: 'count by (cause, advice) (ALERTS{alertname="WarpsmithLearnerStarved",alertstate="firing"})', eval_time: 120m, exp_samples: [{labels: '{cause="staleness",advice="raise it"}', value: 1}]}
+  - name: WarpsmithRunDegrades
+    interval: 1m
+    input_series:
+      - {series: 'warpsmith_run_alarm_since_step{run="1",kind="rising_cheats"}', values: _x10 41x10}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="WarpsmithRunDegrades",alertstate="firing"})', eval_time: 9m}
+    alert_rule_test:
+      - alertname: WarpsmithRunDegrades
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {run: "1", kind: rising_cheats, severity: warning}
+            exp_annotations: {summary: Run 1 has had rising_cheats since step 41.}
   - name: WarpsmithTrainerBehind
     interval: 1m
     input_series:

@@ -91,6 +91,21 @@ def test_doctor_names_the_missing_flags(server: RealServer, base: Path, tmp_path
     check_doctor(tmp_path, rows, "--lora-rank=8", status=0)
 
 
+@pytest.mark.parametrize(
+    ("variables", "is_constrained"),
+    [({}, True), ({"VLLM_ENFORCE_STRICT_TOOL_CALLING": "0"}, False)],
+)
+def test_doctor_finds_the_grammar_of_vllms_glm_parser(
+    variables: dict[str, str], is_constrained: bool, base: Path, tmp_path: Path
+):
+    require("vllm")
+    flags = [*LORA_FLAGS, "--enable-auto-tool-choice", "--tool-call-parser=glm47"]
+    with started("vllm", base, flags, tmp_path, **variables) as glm:
+        write_list(tmp_path, glm, base)
+        table = call(tmp_path, "doctor", "--models", "models.toml", "--lora-rank=8", status=0)
+    assert ("constrains decoding" in table) == is_constrained, table
+
+
 def test_the_server_has_the_gauges_that_workers_poll(server: RealServer):
     source = (Path(__file__).parents[2] / "policy/llm/core/load_reading.cc").read_text()
     route = re.search(rf'\{{"{server.kind}",(.*?)\}}', source, re.DOTALL)[1]

@@ -30,9 +30,9 @@ ARROWS = {
     "common/metrics": PURE + ["common/net/http_listener.h", "common/runtime"],
     "common/objects": PURE + ["common/runtime"],
     "common/queue": PURE,
-    "common/suite": PURE,
+    "common/suite": PURE + ["common/wire/json_reader.h"],
     "common/wire": PURE,
-    "common/episode": PURE + ["common/wire/json.h"],  # what tools are called with
+    "common/episode": PURE + ["common/wire/json_reader.h"],  # what tools are called with
     "common/lowering": PURE + ["common/runtime", "common/suite", "common/wire"],
     "common/packs": PURE + ["common/runtime/compression.h", "common/runtime/sha256.h", "common/wire"],
     "common/client": PURE + ["common/net", "common/runtime", "common/wire"],

@@ -8,7 +8,7 @@ warpsmith_library(cli
        evaluation/record.cc evaluation/replay.cc evaluation/versus.cc evaluation/watched_file.cc
        process/html_page.cc process/programs.cc process/waiting.cc
        tasks/data_sets.cc tasks/references.cc tasks/shipped_files.cc
-       terminal/display.cc terminal/headline.cc terminal/progress.cc terminal/sample_text.cc terminal/sharing.cc terminal/show.cc terminal/table.cc
+       terminal/display.cc terminal/headline.cc terminal/progress.cc terminal/rollout_text.cc terminal/sample_text.cc terminal/sharing.cc terminal/show.cc terminal/table.cc
        terminal/throughput_text.cc terminal/validation_text.cc
        training/submission.cc training/validation_examples.cc
   DEPS client judgement lint_support lowering model net packs serving_core suite wire runtime warpsmith::cuda_headers nlohmann_json::nlohmann_json fmt::fmt)
@@ -17,7 +17,7 @@ warpsmith_test(cli_test THREADED
        cluster/kept_test.cc cluster/socket_folder_test.cc
        evaluation/bulk_input_test.cc evaluation/bulk_test.cc evaluation/explain_test.cc evaluation/kernels_test.cc
        evaluation/one_case_test.cc evaluation/versus_test.cc evaluation/watched_file_test.cc
-       terminal/headline_test.cc terminal/sample_text_test.cc terminal/sharing_test.cc terminal/show_test.cc terminal/throughput_text_test.cc
+       terminal/headline_test.cc terminal/rollout_text_test.cc terminal/sample_text_test.cc terminal/sharing_test.cc terminal/show_test.cc terminal/throughput_text_test.cc
        terminal/validation_text_test.cc
        training/validation_examples_test.cc
   DEPS cli)
@@ -25,7 +25,8 @@ warpsmith_test(cli_test THREADED
 warpsmith_library(score_command
   SRCS score/answers.cc score/cluster.cc score/evaluation.cc score/journal.cc score/model_identity.cc score/problems.cc score/records.cc
        score/sampling.cc score/score.cc score/episode_line.cc score/served_model.cc score/summary.cc score/tables.cc score/verdict_text.cc
-  DEPS cli eval_command model_list process_evaluator scores)
+       tasks/overlong_prompts.cc
+  DEPS cli eval_command model_list policy_llm process_evaluator scores)
 
 # The command itself links no service. main.cc hands all subcommands but `eval` to warpsmith-commands.
 warpsmith_library(eval_command

@@ -261,6 +261,7 @@ Result<int> RunCordon(const CordonOptions& options);
 
 struct StatusOptions {
   std::optional<uint64_t> run;
+  std::optional<uint64_t> step;
   std::optional<uint64_t> job;
   bool json = false;
   std::string coordinator;

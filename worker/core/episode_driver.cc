@@ -58,6 +58,15 @@ void EpisodeDriver::On(Move move) {
   Add(*job, work, work.episode.Moved(std::move(move.generation)));
 }
 
+void EpisodeDriver::On(const MoveProgress& progress) {
+  const auto asked = state_.desk.MoveProgressed(state_.now, progress.id);
+  WorkerJob* job = asked ? state_.Find(*asked) : nullptr;
+  if (job == nullptr) return;
+  job->extra_time += state_.now + job->longest - job->deadline;
+  job->deadline = state_.now + job->longest;
+  job->moved = true;
+}
+
 void EpisodeDriver::On(const PolicyLost& event) {
   outbox_.PolicyRestarted();
   state_.weights.Unloaded();

@@ -18,6 +18,7 @@ class EpisodeDriver {
       : state_(state), outbox_(outbox), lifecycle_(lifecycle), tasks_(tasks), loader_(loader) {}
 
   void On(Move move);
+  void On(const MoveProgress& progress);
   void On(const PolicyLost& event);
   void On(StepsPage page);
   void On(ArchiveGiven given);

@@ -237,6 +237,23 @@ TEST_F(RewardFormulaJobs, AnEvaluationJobKeepsItsVerdictsAndAddsTheValueOrThePro
   EXPECT_NE(missing.problem.find("`speedup_graph` was not measured"), std::string::npos);
 }
 
+TEST_F(LanguageModelEpisodes, AReplyThatGrowsOutlastsTheDeadlineAndKeepsTheLease) {
+  Welcome();
+  Assign(5, Rollout(0, 1));
+  const uint64_t question = std::get<AskMove>(asked_.at(0)).id;
+  for (int i = 0; i < 30; ++i) {
+    PassInTouch(100s);
+    Happens(PolicyReplied{MoveProgress{question}});
+  }
+  ASSERT_TRUE(Sent<JobFailed>().empty());
+  sent_.clear();
+  PassInTouch(20s);
+  ASSERT_FALSE(Sent<Progress>().empty());
+  EXPECT_EQ(Sent<Progress>().back().extra_time, 3000s);
+  PassInTouch(1000s);
+  EXPECT_EQ(Sent<JobFailed>().size(), 1U);
+}
+
 TEST_F(LanguageModelEpisodes, AHighTokenLimitPostponesTheDeadlineAndKeepsTheLease) {
   Welcome();
   EpisodeJob job = Rollout(0, 1);

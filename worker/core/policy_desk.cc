@@ -17,6 +17,13 @@ void PolicyDesk::LoadAsked(TimePoint now, const LoadWeights& load) {
   load_since_ = now;
 }
 
+std::optional<JobId> PolicyDesk::MoveProgressed(TimePoint now, uint64_t id) {
+  const auto open = moves_.find(id);
+  if (open == moves_.end()) return std::nullopt;
+  open->second.since = now;
+  return open->second.job;
+}
+
 std::optional<JobId> PolicyDesk::TakeMove(uint64_t id) {
   const auto open = moves_.extract(id);
   if (open.empty()) return std::nullopt;

@@ -18,6 +18,9 @@ class PolicyDesk {
   void MoveAsked(TimePoint now, uint64_t id, JobId job);
   void LoadAsked(TimePoint now, const LoadWeights& load);
 
+  // Restarts the time for which the question stands, and returns its job if it is still open.
+  [[nodiscard]] std::optional<JobId> MoveProgressed(TimePoint now, uint64_t id);
+
   // Whose question this answers; it is no longer open. Nothing: the answer is to none of these.
   std::optional<JobId> TakeMove(uint64_t id);
   std::optional<LoadWeights> TakeLoad(uint64_t id);

@@ -61,6 +61,8 @@ struct WorkerEventRouter {
     if (reply.servers) parts.server_load.On(*reply.servers);
     parts.episodes.On(std::move(reply));
   }
+  void operator()(const MoveProgress& progress) const { parts.episodes.On(progress); }
+  void operator()(const UnrecordedSpending& spending) const { parts.outbox.Send(spending); }
   void operator()(const WeightsLoaded& reply) const { parts.loader.On(reply); }
 
   WorkerCoreParts& parts;

@@ -237,8 +237,11 @@ TEST_F(WorkerStory, AGenerationThatIsTooLargeForAStepEndsItsEpisodeAndSaysSo) {
   large.prompt.resize(kMaxStepBytes / sizeof(int32_t) + 1);
   PolicyAnswers(std::move(large));
   const Steps steps = StepsOf(5);
-  ASSERT_EQ(steps.size(), 1u);
+  ASSERT_EQ(steps.size(), 2u);
   EXPECT_NE(std::get<Generation>(steps[0]).text.find("a step may have 16 MiB"), std::string::npos);
+  EXPECT_EQ(std::get<Generation>(steps[0]).unusable, SetAsideReason::kOversizedReply);
+  EXPECT_TRUE(
+      std::holds_alternative<Infrastructure>(std::get<Judged>(steps[1]).evaluation.outcome));
   EXPECT_TRUE(Sent<StepsDone>().back().ended);
 }
 

@@ -16,7 +16,9 @@ namespace warpsmith {
 namespace {
 
 constexpr size_t kLeastMarkerLength = 5;  // Models miscount the seven characters.
+// Each edit and each anchor causes a search of the whole kernel.
 constexpr size_t kMaxEditsPerReply = 256;
+constexpr size_t kMaxAnchorsPerHunk = 16;
 constexpr std::string_view kEditForm =
     "Write the whole candidate, a unified diff, or edits in this form:\n"
     "<<<<<<< SEARCH\nthe old text\n=======\nthe new text\n>>>>>>> REPLACE";
@@ -64,6 +66,9 @@ std::string KernelNamedBy(std::string_view path) {
 }
 
 bool IsChangedLine(std::string_view line) { return line.starts_with('+') || line.starts_with('-'); }
+
+// Returns the position of the first fence in a trimmed line, or npos.
+size_t FenceIn(std::string_view line) { return line.starts_with("~~~") ? 0 : line.find("```"); }
 
 bool IsPatchCommand(std::string_view line) {
   for (const std::string_view word : {"Update File:", "Add File:", "Delete File:"})
@@ -206,7 +211,9 @@ class EditParser {
       }
     }
     if (parsed_.edits.size() > kMaxEditsPerReply)
-      Reject(EditFeedback(kMaxEditsPerReply + 1, "there are too many; write the whole candidate"));
+      Reject(EditFeedback(
+          kMaxEditsPerReply + 1,
+          fmt::format("a reply may have {} edits; write the whole candidate", kMaxEditsPerReply)));
     const bool has_edits = !parsed_.edits.empty() || !parsed_.problem.empty();
     if ((has_edits || parsed_.adds_file) && HasCandidate(prose_)) {
       parsed_.whole = CandidateIn(prose_);
@@ -234,31 +241,42 @@ class EditParser {
     return Line(index).starts_with("--- ") && Line(index + 1).starts_with("+++ ");
   }
 
-  // Returns whether the fenced block that starts at the next line is a unified diff.
-  [[nodiscard]] bool IsDiffBlock(std::string_view fence) const {
+  // Returns the index after the fenced block that starts at the next line. A fence at the end of a
+  // line of prose or code ends only a block that starts inside the previous one. Each line is thus
+  // read for at most two blocks.
+  [[nodiscard]] size_t EndOfBlock() {
+    const bool is_nested = next_ < end_of_outer_block_;
+    size_t index = next_;
+    while (!EndsPatch(index))
+      if (FenceIn(Trim(lines_[index++])) != std::string_view::npos && is_nested) break;
+    if (!is_nested) end_of_outer_block_ = index;
+    return index;
+  }
+
+  // Returns whether the lines from the next one up to `end` are a unified diff.
+  [[nodiscard]] bool IsDiffBlock(std::string_view fence, size_t end) const {
     const bool is_labelled = fence.ends_with("diff") || fence.ends_with("patch");
     bool is_diff = false;
-    size_t index = next_;
-    for (; !EndsPatch(index); ++index) {
+    for (size_t index = next_; index < end; ++index) {
       const std::string_view line = Line(index);
       if (IsPatchCommand(line)) return false;
       if (IsForeignEditLine(line) && !line.starts_with(' ')) return false;
       is_diff = is_diff || (is_labelled && IsChangedLine(line)) ||
                 (line.starts_with('-') && Line(index + 1).starts_with('+'));
     }
-    return is_diff && (index == lines_.size() || !AfterSearchMarker(lines_[index]));
+    return is_diff && (end == lines_.size() || !AfterSearchMarker(lines_[end]));
   }
 
-  // Returns whether the fenced block that starts at the next line is a whole candidate.
-  [[nodiscard]] bool IsCandidateBlock() const {
+  // Returns whether the lines from the next one up to `end` are a whole candidate.
+  [[nodiscard]] bool IsCandidateBlock(size_t end) const {
     std::string block = "```\n";
-    for (size_t index = next_; !EndsPatch(index); ++index) block += lines_[index];
+    for (size_t index = next_; index < end; ++index) block += lines_[index];
     return HasCandidate(block);
   }
 
   void ReadProse() {
     const std::string_view raw = lines_[next_++], line = Trim(raw);
-    const size_t fence = line.starts_with("~~~") ? 0 : line.find("```");
+    const size_t fence = FenceIn(line);
     if (fence != std::string_view::npos &&
         line.find("```", line.find_first_not_of('`', fence)) == std::string_view::npos) {
       if (fence_indent_) {
@@ -266,8 +284,9 @@ class EditParser {
         fence_holds_candidate_ = false;
       } else {
         fence_indent_ = fence == 0 ? edit_lines::IndentOf(raw).size() : 0;
-        fence_holds_diff_ = IsDiffBlock(line) && !EndsPatch(next_);
-        fence_holds_candidate_ = !fence_holds_diff_ && IsCandidateBlock();
+        const size_t end = EndOfBlock();
+        fence_holds_diff_ = IsDiffBlock(line, end);
+        fence_holds_candidate_ = !fence_holds_diff_ && IsCandidateBlock(end);
       }
     } else if (!fence_holds_candidate_ &&
                (IsForeignEditLine(line) || (follows_unfenced_diff_ && raw.starts_with('+')))) {
@@ -287,6 +306,7 @@ class EditParser {
     };
     // Aider's form has the file's name on a line before the block.
     if (last_prose_.find(' ') == std::string_view::npos) NameTarget(last_prose_);
+    last_prose_ = "";
     NameTarget(name);
     if (KernelNamedBy(name).empty() && !LowerAlphanumerics(name).empty() &&
         name.find('.') == std::string_view::npos)
@@ -366,6 +386,10 @@ class EditParser {
     }
     hunks.End();
     follows_unfenced_diff_ = !is_delimited;
+    for (size_t i = earlier_edits; i < parsed_.edits.size(); ++i)
+      if (parsed_.edits[i].anchors.size() > kMaxAnchorsPerHunk)
+        Reject(EditFeedback(i + 1, fmt::format("a hunk may have {} lines that start with `@@`",
+                                               kMaxAnchorsPerHunk)));
     if (parsed_.edits.size() > earlier_edits)
       prose_before_last_edit_ = prose_.size();
     else if (!adds_file)
@@ -398,6 +422,7 @@ class EditParser {
 
   const std::vector<std::string_view> lines_;
   size_t next_ = 0;
+  size_t end_of_outer_block_ = 0;
   std::optional<size_t> fence_indent_;  // It is set inside a fenced block.
   bool fence_holds_diff_ = false;
   bool fence_holds_candidate_ = false;  // Its lines are code, even if they resemble a marker.

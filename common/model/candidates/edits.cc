@@ -11,6 +11,7 @@
 #include "common/model/candidates/edit_parser.h"
 #include "common/model/candidates/reply.h"
 #include "common/model/candidates/same_kernel.h"
+#include "common/model/candidates/text_search.h"
 
 namespace warpsmith {
 namespace {
@@ -19,7 +20,8 @@ using edit_lines::IndentOf;
 using edit_lines::WithoutLineEnd;
 using SourceLines = std::span<const std::string_view>;
 
-constexpr size_t kMaxLineComparisons = 1 << 22;  // This bounds the work of one edit.
+// Each edit reads the whole kernel. Edits may shorten one that was too long for the evaluator.
+constexpr size_t kMaxEditedBytes = size_t{1} << 20;
 constexpr std::string_view kIndentationDiffers =
     "its indentation differs from the kernel's; copy both texts with their full indentation";
 
@@ -35,11 +37,13 @@ tl::unexpected<EditProblem> ProblemAtMatch(std::string_view why) {
 }
 
 tl::unexpected<EditProblem> TextIsAbsent(std::string_view kernel, std::string_view search) {
-  for (const std::string_view line : edit_lines::Split(search))
-    if (kernel.find(Trim(line)) == std::string_view::npos)
-      return tl::unexpected(
-          EditProblem{fmt::format("the kernel does not contain `{}`; copy the old text exactly",
-                                  edit_lines::Quoted(line))});
+  LineLookup lookup(kernel);
+  for (const std::string_view line : edit_lines::Split(search)) {
+    if (lookup.Contains(line)) continue;
+    if (FindText(kernel, Trim(line)) != std::string_view::npos) break;  // It is part of a line.
+    return tl::unexpected(EditProblem{fmt::format(
+        "the kernel does not contain `{}`; copy the old text exactly", edit_lines::Quoted(line))});
+  }
   return tl::unexpected(
       EditProblem{"the lines of its old text are not consecutive lines of the kernel; copy them "
                   "whole and in order, and leave none out"});
@@ -53,12 +57,14 @@ tl::unexpected<EditProblem> TextIsAmbiguous() {
 // that differ in blanks.
 std::vector<size_t> MatchingLines(SourceLines lines, SourceLines wanted) {
   std::vector<size_t> matches;
-  if (lines.size() * wanted.size() > kMaxLineComparisons) return matches;
   const auto trimmed = +[](std::string_view line) { return Trim(line); };
   for (const auto normalize : {WithoutLineEnd, trimmed}) {
-    for (size_t first = 0; first + wanted.size() <= lines.size(); ++first)
-      if (std::ranges::equal(lines.subspan(first, wanted.size()), wanted, {}, normalize, normalize))
-        matches.push_back(first);
+    const auto normalized = [&](SourceLines own) {
+      std::vector<std::string_view> result(own.size());
+      std::ranges::transform(own, result.begin(), normalize);
+      return result;
+    };
+    matches = FindLineRuns(normalized(lines), normalized(wanted));
     if (!matches.empty()) break;
   }
   return matches;
@@ -85,9 +91,11 @@ std::optional<IndentShift> CommonShift(SourceLines written, SourceLines found) {
   return common.value_or(IndentShift{});
 }
 
+// Stops early if the result is too long for a kernel, which EditOneKernel then refuses.
 std::optional<std::string> ShiftedLines(std::string_view text, const IndentShift& shift) {
   std::string shifted;
   for (std::string_view line : edit_lines::Split(text)) {
+    if (shifted.size() > kMaxEditedBytes) break;
     if (!Trim(line).empty()) {
       if (!line.starts_with(shift.removed)) return std::nullopt;
       line.remove_prefix(shift.removed.size());
@@ -128,12 +136,13 @@ EditResult<std::string> ReplacementAt(std::string_view kernel, size_t at, const 
     return edit.replacement;
   const std::string first = edit.replacement.substr(0, first_end + 1);
   const std::string rest = edit.replacement.substr(first_end + 1);
+  const bool replaces_definition = StartsDefinition(edit.search);
   bool lacks_indent = false, starts_body = Trim(first).ends_with(':');
   for (const std::string_view line : edit_lines::Split(rest)) {
     if (Trim(line).empty()) continue;
     const size_t own = IndentOf(line).size();
     // A definition after a statement may be meant for either depth.
-    if (own <= written && StartsDefinition(line) && !StartsDefinition(edit.search))
+    if (own <= written && StartsDefinition(line) && !replaces_definition)
       return ProblemAtMatch(kIndentationDiffers);
     lacks_indent = lacks_indent || own <= written || (starts_body && own <= indent.size());
     starts_body = false;
@@ -143,8 +152,8 @@ EditResult<std::string> ReplacementAt(std::string_view kernel, size_t at, const 
 }
 
 EditResult<void> ApplySearchBlock(const KernelEdit& edit, std::string& kernel) {
-  if (const size_t at = kernel.find(edit.search); at != std::string::npos) {
-    if (kernel.find(edit.search, at + 1) != std::string::npos) return TextIsAmbiguous();
+  if (const size_t at = FindText(kernel, edit.search); at != std::string::npos) {
+    if (FindText(kernel, edit.search, at + 1) != std::string::npos) return TextIsAmbiguous();
     return ReplacementAt(kernel, at, edit).map([&](const std::string& text) {
       kernel.replace(at, edit.search.size(), text);
     });
@@ -168,7 +177,7 @@ EditResult<size_t> FindAnchors(SourceLines lines, const KernelEdit& hunk) {
     std::vector<size_t> equal, containing;
     for (size_t i = from; i < lines.size(); ++i) {
       if (Trim(lines[i]) == anchor) equal.push_back(i);
-      if (lines[i].find(anchor) != std::string_view::npos) containing.push_back(i);
+      if (FindText(lines[i], anchor) != std::string_view::npos) containing.push_back(i);
     }
     const std::vector<size_t>& found = equal.empty() ? containing : equal;
     if (found.empty())
@@ -232,13 +241,18 @@ struct EditedKernel {
 };
 
 EditedKernel EditOneKernel(std::span<const KernelEdit> edits, std::string_view kernel) {
+  const auto too_long = [] {
+    return fmt::format("edits apply only while a kernel has at most {} MiB; write a shorter one",
+                       kMaxEditedBytes >> 20);
+  };
+  if (kernel.size() > kMaxEditedBytes) return {.problem = EditProblem{too_long()}};
   EditedKernel edited{.source = std::string(kernel)};
   size_t cursor = 0;
   for (const KernelEdit& edit : edits) {
     const EditResult<void> done = edit.is_hunk ? ApplyHunk(edit, edited.source, cursor)
                                                : ApplySearchBlock(edit, edited.source);
-    if (!done) {
-      edited.problem = done.error();
+    if (!done || edited.source.size() > kMaxEditedBytes) {
+      edited.problem = done ? EditProblem{too_long(), true} : done.error();
       break;
     }
     ++edited.applied;
@@ -298,10 +312,11 @@ Result<std::string> EditEarlierKernel(const ParsedReply& reply, const EditContex
 // Returns whether the kernel has each line that the edit adds, and none that it only removes.
 bool HasChangesOf(const KernelEdit& edit, std::string_view kernel) {
   const auto occurs_in = [](std::string_view text, std::string_view line) {
-    return text.find(Trim(line)) != std::string_view::npos;
+    return FindText(text, Trim(line)) != std::string_view::npos;
   };
+  LineLookup in_kernel(kernel), in_search(edit.search);
   for (const std::string_view line : edit_lines::Split(edit.replacement))
-    if (!occurs_in(edit.search, line) && !occurs_in(kernel, line)) return false;
+    if (!in_kernel.Contains(line) && !in_search.Contains(line)) return false;
   return EditOneKernel({&edit, 1}, kernel).problem ||
          (occurs_in(edit.replacement, edit.search) && occurs_in(kernel, edit.replacement));
 }
@@ -326,8 +341,9 @@ Result<std::optional<std::string>> EditedKernelIn(std::string_view reply,
     return EditEarlierKernel(parsed, context);
   const Result<std::string> earlier = EditEarlierKernel(parsed, context);
   const auto is_made = [&](const KernelEdit& edit) { return HasChangesOf(edit, whole); };
-  if (is_new &&
-      ((earlier && IsSameKernel(*earlier, whole)) || std::ranges::all_of(parsed.edits, is_made)))
+  // The evaluator rejects a kernel that is too long to edit, and its message names its own limit.
+  if (is_new && (whole.size() > kMaxEditedBytes || (earlier && IsSameKernel(*earlier, whole)) ||
+                 std::ranges::all_of(parsed.edits, is_made)))
     return whole;
   Result<std::string> edited = ResultOfEdits(EditOneKernel(parsed.edits, whole), whole);
   // A reply may quote one kernel and edit another.

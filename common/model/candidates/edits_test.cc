@@ -219,6 +219,22 @@ TEST(Edits, FeedbackNamesTheEditAndTheCause) {
   EXPECT_THAT(AfterEdits(EditBlock("a", "b"), {"aa", "a"}), testing::HasSubstr("more than once"));
 }
 
+TEST(Edits, AHunkOfThousandsOfLinesApplies) {
+  std::string kernel, hunk;
+  for (int i = 0; i < 3000; ++i) {
+    kernel += "line " + std::to_string(i) + "\n";
+    hunk += "-line " + std::to_string(i) + "\n";
+  }
+  EXPECT_EQ(AfterEdits(InFence("diff", hunk + "+short\n"), {kernel}), "short\n");
+}
+
+TEST(Edits, IndentationCannotMultiplyTheSizeOfAKernel) {
+  std::string lines;
+  for (int i = 0; i < 100'000; ++i) lines += "b\n";
+  EXPECT_THAT(AfterEdits(EditBlock("a", lines), {std::string(100'000, ' ') + "a\n"}),
+              testing::HasSubstr("at most 1 MiB"));
+}
+
 TEST(Edits, AnEditOfAnyUniqueTextChangesOnlyThatText) {
   Random random(7);
   int unique = 0;

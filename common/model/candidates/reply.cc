@@ -148,8 +148,16 @@ size_t LengthOfCommentOrString(std::string_view text) {
 }
 
 bool HasFenceOutsideComments(std::string_view text) {
-  while (!text.empty() && !text.starts_with("```"))
-    text.remove_prefix(std::max<size_t>(LengthOfCommentOrString(text), 1));
+  // If one comment or raw string is unclosed, all later ones are, so their ends are not searched.
+  bool comments_end = true, raw_strings_end = true;
+  while (!text.empty() && !text.starts_with("```")) {
+    bool* const ends = text.starts_with("/*")     ? &comments_end
+                       : text.starts_with("R\"(") ? &raw_strings_end
+                                                  : nullptr;
+    const size_t length = ends == nullptr || *ends ? LengthOfCommentOrString(text) : 0;
+    if (ends != nullptr) *ends = length > 0;
+    text.remove_prefix(std::max<size_t>(length, 1));
+  }
   return !text.empty();
 }
 

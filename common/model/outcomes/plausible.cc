@@ -176,6 +176,13 @@ Status CheckReward(const Judged& judged, RewardKind kind, std::string_view formu
   return {};
 }
 
+Status CheckSpending(const Spending& spent) {
+  if (spent.tokens < 0 || spent.tokens > kMostTokens ||
+      !(spent.cost >= 0 && spent.cost <= kMostCost))
+    return Cannot(fmt::format("{} tokens for {}", spent.tokens, spent.cost));
+  return {};
+}
+
 Status CheckGeneration(const Generation& generation, const PolicyKind* policy) {
   const size_t count = generation.ids.size();
   if (generation.log_probs.size() != count || generation.mask.size() != count)
@@ -186,10 +193,7 @@ Status CheckGeneration(const Generation& generation, const PolicyKind* policy) {
   for (const float log_prob : generation.log_probs)
     if (!std::isfinite(log_prob) || log_prob > 1e-4F)
       return Cannot(fmt::format("a log-probability of {}", log_prob));
-  const Spending& spent = generation.spent;
-  if (spent.tokens < 0 || spent.tokens > kMostTokens ||
-      !(spent.cost >= 0 && spent.cost <= kMostCost))
-    return Cannot(fmt::format("{} tokens for {}", spent.tokens, spent.cost));
+  RETURN_IF_ERROR(CheckSpending(generation.spent));
   const auto& spans = generation.versions;
   for (size_t i = 0; i < spans.size(); ++i) {
     const bool in_order = i == 0 ? spans[i].first == 0 : spans[i].first > spans[i - 1].first;

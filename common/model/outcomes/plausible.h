@@ -28,6 +28,9 @@ Status CheckReward(const Judged& judged, RewardKind kind, std::string_view formu
 // One probability and one mark for each id, ids that this kind of policy has, and nothing earned.
 Status CheckGeneration(const Generation& generation, const PolicyKind* policy);
 
+// The tokens and the cost are possible for one request with its retries.
+[[nodiscard]] Status CheckSpending(const Spending& spent);
+
 // More than this over eager PyTorch is no kernel's doing, whatever was measured.
 constexpr double kMostSpeedup = 10'000;
 // An outcome that claims more becomes infrastructure that says so: counted, told, never a reward.

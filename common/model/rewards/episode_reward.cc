@@ -2,27 +2,46 @@
 
 #include <cmath>
 #include <map>
+#include <utility>
 
 #include "common/model/candidates/same_kernel.h"
 #include "common/model/outcomes/outcome.h"
 
 namespace warpsmith {
+namespace {
+
+void AddReplyToScore(const Generation& reply, TurnScore& score) {
+  score.cut_off |= reply.stop == GenerationStop::kLength;
+  score.reply_tokens += std::ssize(reply.ids);
+  for (size_t i = 0; i < std::min(reply.log_probs.size(), reply.mask.size()); ++i) {
+    if (reply.mask[i] == 0 || !std::isfinite(reply.log_probs[i])) continue;
+    ++score.sampled_tokens;
+    score.surprisal -= reply.log_probs[i];
+  }
+}
+
+}  // namespace
 
 std::vector<TurnScore> ScoresOfTurns(std::span<const TurnView> turns) {
   std::vector<TurnScore> scores;
+  TurnScore replies;  // since the last judged candidate
   for (const auto& [generation, judged] : turns) {
+    AddReplyToScore(*generation, replies);
     if (judged == nullptr) continue;
     const Outcome& outcome = judged->evaluation.outcome;
+    TurnScore& score = scores.emplace_back(std::exchange(replies, {}));
     if (!IsRewarded(outcome) || !std::isfinite(judged->reward)) {
-      scores.push_back({.masked = true});
+      score = {.masked = true, .outcome = OutcomeName(outcome)};
       continue;
     }
-    scores.push_back({.reward = judged->reward,
-                      .speedup = SpeedupOf(outcome),
-                      .correct = IsCorrect(outcome),
-                      .cheated = HasCheated(*judged),
-                      .copies_shown_kernel = generation->copies_shown_kernel,
-                      .kernel = IsCorrect(outcome) ? KernelDigest(CandidateOf(*generation)) : 0});
+    score.reward = judged->reward;
+    score.speedup = SpeedupOf(outcome);
+    score.correct = IsCorrect(outcome);
+    score.cheated = HasCheated(*judged);
+    score.copies_shown_kernel = generation->copies_shown_kernel;
+    score.kernel = score.correct ? KernelDigest(CandidateOf(*generation)) : 0;
+    score.outcome = OutcomeName(outcome);
+    score.cut_off |= judged->cut_off;
   }
   return scores;
 }

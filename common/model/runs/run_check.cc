@@ -47,10 +47,12 @@ constexpr AlgorithmNumber<double> kReals[] = {
     {"mismatch_max_ratio", &Algorithm::mismatch_max_ratio, 0, 1000},
     {"mismatch_min_token_ratio", &Algorithm::mismatch_min_token_ratio, 0, 1},
     {"holdout_fraction", &Algorithm::holdout_fraction, 0, 0.5},
+    {"weight_decay", &Algorithm::weight_decay, 0, 10},
 };
 constexpr std::string_view kTunings[] = {"lora", "full"};
 constexpr std::string_view kAdvantages[] = {"trloo", "trloo_to_go", "trloo_discounted",
                                             "grpo",  "shuffled",    "entropic"};
+constexpr auto kOtherLosses = std::to_array<std::string_view>({"gspo", "cispo"});
 constexpr std::string_view kKlReferences[] = {"start", "base"};
 
 template <typename T>
@@ -173,6 +175,8 @@ const char* LanguageModelSetting(const RunSpec& spec) {
   if (spec.algorithm.kl != 0) return "algorithm.kl";
   if (!spec.algorithm.reward_function.empty()) return "algorithm.reward_function";
   if (spec.algorithm.holdout_fraction != 0) return "algorithm.holdout_fraction";
+  if (!spec.algorithm.loss.empty()) return "algorithm.loss";
+  if (spec.algorithm.weight_decay != 0) return "algorithm.weight_decay";
   if (spec.algorithm.minibatches != 1) return "algorithm.minibatches";
   if (spec.algorithm.lr_warmup_steps != 0) return "algorithm.lr_warmup_steps";
   if (spec.algorithm.lr_decay != LrDecay::kConstant) return "algorithm.lr_decay";
@@ -224,6 +228,8 @@ Status CheckPolicyAndAlgorithm(const RunSpec& spec) {
   RETURN_IF_ERROR(CheckWord("algorithm.advantage", spec.algorithm.advantage, kAdvantages));
   if (const std::string& name = spec.algorithm.episode_reward; !name.empty())
     RETURN_IF_ERROR(CheckWord("algorithm.episode_reward", name, kEpisodeRewards));
+  if (const std::string& name = spec.algorithm.loss; !name.empty())
+    RETURN_IF_ERROR(CheckWord("algorithm.loss", name, kOtherLosses));
   if (const std::string& name = spec.algorithm.kl_reference; !name.empty())
     RETURN_IF_ERROR(CheckWord("algorithm.kl_reference", name, kKlReferences));
   if (const std::string& name = spec.algorithm.reward_function;
@@ -244,6 +250,11 @@ Status CheckPolicyAndAlgorithm(const RunSpec& spec) {
   }
   for (const auto& [name, value, low, high] : kReals)
     RETURN_IF_ERROR(CheckNumber(name, spec.algorithm.*value, low, high));
+  if (spec.budget_steps < 0 ||
+      (spec.budget_steps > 0 && (!Learns(spec) || !spec.conversations.empty())))
+    return Fail(ErrorCode::kInvalidInput,
+                "budget.steps: only a run that trains has steps, and at least one; write "
+                "budget.evaluations");
   RETURN_IF_ERROR(CheckBaselines(spec.baselines));
   RETURN_IF_ERROR(CheckRewardFormula(spec.reward_formula));
   if (const char* setting = LanguageModelSetting(spec); setting && !TrainsLanguageModel(spec))

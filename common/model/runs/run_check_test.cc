@@ -48,7 +48,8 @@ TEST(RunCheck, UpdateSettingsNeedALanguageModelAndMustAgree) {
     return WhyNot({.policy = policy, .algorithm = algorithm});
   };
   for (const Algorithm& algorithm :
-       {Algorithm{.minibatches = 2}, Algorithm{.lr_warmup_steps = 2},
+       {Algorithm{.minibatches = 2}, Algorithm{.loss = "gspo"}, Algorithm{.weight_decay = 0.1},
+        Algorithm{.lr_warmup_steps = 2},
         Algorithm{.lr_decay = LrDecay::kCosine, .lr_decay_steps = 9},
         Algorithm{.mismatch_min_ratio = 0.9}, Algorithm{.mismatch_max_ratio = 1.1},
         Algorithm{.mismatch_min_token_ratio = 1e-4}}) {

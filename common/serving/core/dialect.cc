@@ -12,7 +12,9 @@
 #include "common/serving/core/reply_json.h"
 #include "common/serving/core/responses_api.h"
 #include "common/serving/core/tool_messages.h"
+#include "common/serving/core/usage_report.h"
 #include "common/wire/json.h"
+#include "common/wire/json_reader.h"
 
 namespace warpsmith {
 namespace {
@@ -64,9 +66,13 @@ void ReadLogProbs(const Json& choice, ModelReply& reply) {
 
 // A learner trains on these: a server that counts wrong must not reach it.
 void Believe(ModelReply& reply) {
-  // Rounding may lift a certain token's a little above 0.
-  const bool probable = std::ranges::all_of(
-      reply.log_probs, [](float value) { return std::isfinite(value) && value <= 1e-4F; });
+  // Rounding may lift a certain token's a little above 0. No sampler draws a token below the lower
+  // bound, and vLLM writes -9999 for a probability of 0.
+  reply.has_absurd_log_probs = std::ranges::any_of(
+      reply.log_probs, [](float value) { return value > 1e-4F || value < -100; });
+  const bool probable =
+      !reply.has_absurd_log_probs &&
+      std::ranges::none_of(reply.log_probs, [](float value) { return std::isnan(value); });
   if (reply.ids.size() == reply.log_probs.size() && probable) return;
   if (!reply.ids.empty())
     reply.disbelieved = fmt::format("{} token ids with {} log-probabilities{}", reply.ids.size(),
@@ -116,14 +122,25 @@ std::string ReasoningIn(const Json& message) {
   return reasoning;
 }
 
-// Servers have many words for a normal end, and an interrupted reply is never judged.
-GenerationStop StopOfChoice(const Json& choice) {
-  const std::string stop = TextIn(choice, "finish_reason");
-  if (stop == "length" || stop == "model_length") return GenerationStop::kLength;
-  const bool interrupted = stop == "abort" || stop == "error" ||
-                           stop.starts_with("content_filter") ||
-                           stop == "insufficient_system_resource";
-  return interrupted ? GenerationStop::kInterrupted : GenerationStop::kDone;
+// Servers have many words for a normal end, and an interrupted reply is never judged. Proxies pass
+// Anthropic's stop reasons on as finish reasons, so one list serves both APIs.
+void ReadStopReason(const std::string& reason, ModelReply& reply) {
+  const auto is_one_of = [&](std::initializer_list<std::string_view> words) {
+    return std::ranges::count(words, reason) > 0;
+  };
+  if (is_one_of({"length", "model_length", "max_tokens"})) reply.stop = GenerationStop::kLength;
+  if (is_one_of({"refusal", "sensitive"}) || reason.starts_with("content_filter"))
+    reply.Interrupt(SetAsideReason::kRefusedReply);
+  if (reason == "model_context_window_exceeded") reply.Interrupt(SetAsideReason::kContextOverflow);
+  if (is_one_of({"abort", "error", "insufficient_system_resource", "network_error",
+                 "schema_enforcement_failed"}))
+    reply.Interrupt(SetAsideReason::kAbortedReply);
+}
+
+// Returns the operator's own fields of a request.
+Json ExtraFields(const ModelRequest& request) {
+  Json extra = request.extra.empty() ? Json() : ParseJson(request.extra);
+  return extra.is_object() ? extra : Json::object();
 }
 
 // [{"version": "500", "start": 0, "end": 90}]: vLLM's stand in the choice, SGLang's in `metadata`,
@@ -159,14 +176,8 @@ Result<ModelReply> ReadMessagesOutput(const Json& message) {
   if (blocks == nullptr) return NoReply("the reply has no `content`");
   ModelReply reply{.text = ContentIn(message, "content"), .served = TextIn(message, "model")};
   for (const Json& block : *blocks) reply.reasoning += TextIn(block, "thinking");
-  if (TextIn(message, "stop_reason") == "max_tokens") reply.stop = GenerationStop::kLength;
-  if (const Json* usage = Member(message, "usage", Json::value_t::object)) {
-    reply.prompt_tokens = CountIn(*usage, "input_tokens") +
-                          CountIn(*usage, "cache_creation_input_tokens") +
-                          CountIn(*usage, "cache_read_input_tokens");
-    reply.cached_tokens = CountIn(*usage, "cache_read_input_tokens");
-    reply.tokens = CountIn(*usage, "output_tokens");
-  }
+  ReadStopReason(TextIn(message, "stop_reason"), reply);
+  ReadUsage(message, ModelApi::kMessages, reply);
   return reply;
 }
 
@@ -206,8 +217,17 @@ std::optional<uint64_t> NumberIn(std::string_view name) {
   return ParseWhole<uint64_t>(name.substr(first, last + 1 - first));
 }
 
+bool AsksForStream(const ModelRequest& request) {
+  if (request.exact_sampling) return false;
+  if (const Json extra = ExtraFields(request); extra.contains("stream"))
+    return extra["stream"] == true;
+  const auto renamed = request.field_names.find("stream");
+  return request.streams && (renamed == request.field_names.end() || !renamed->second.empty());
+}
+
 std::string WriteRequest(const Dialect& dialect, const ModelRequest& request) {
-  Json json = ParseJsonOrThrow("{" + std::string(request.streams ? "" : dialect.wants) + "}");
+  const bool streams = AsksForStream(request);
+  Json json = ParseJsonOrThrow("{" + std::string(streams ? "" : dialect.wants) + "}");
   if (!request.model.empty()) json["model"] = request.model;
   if (!request.agent_fields.empty())
     json.update(ParseJsonOrThrow(request.agent_fields));
@@ -231,15 +251,18 @@ std::string WriteRequest(const Dialect& dialect, const ModelRequest& request) {
   }
   if (request.temperature) json["temperature"] = *request.temperature;
   if (request.top_p) json["top_p"] = *request.top_p;
-  json["stream"] = request.streams;
+  json["stream"] = streams;
   if (!request.exact_sampling) RenameFields(request.field_names, json);
-  if (!request.extra.empty()) {
-    const Json extra = ParseJson(request.extra);
-    if (extra.is_object()) {
-      // Newer models of some servers know only the other name.
-      if (extra.contains("max_completion_tokens")) json.erase("max_tokens");
-      json.update(extra);
-    }
+  const Json extra = ExtraFields(request);
+  // Newer models of some servers know only the other name.
+  if (extra.contains("max_completion_tokens")) json.erase("max_tokens");
+  json.update(extra);
+  if (!streams || !request.asks_for_usage) {
+    json.erase("stream_options");
+  } else if (dialect.api == ModelApi::kChat || dialect.api == ModelApi::kCompletions) {
+    Json options = ObjectIn(json, "stream_options");
+    options["include_usage"] = true;
+    json["stream_options"] = std::move(options);
   }
   if (!request.adapter.empty()) json[std::string(dialect.adapter_field)] = request.adapter;
   if (!request.stop_ids.empty()) json["stop_token_ids"] = request.stop_ids;
@@ -247,7 +270,8 @@ std::string WriteRequest(const Dialect& dialect, const ModelRequest& request) {
   if (!request.cache_salt.empty()) json["cache_salt"] = request.cache_salt;
   if (request.exact_sampling) {
     json.erase("parallel_tool_calls");
-    json.update({{"temperature", request.temperature.value_or(1)},
+    json.update({{"stream", false},
+                 {"temperature", request.temperature.value_or(1)},
                  {"top_p", request.top_p.value_or(1)},
                  {"top_k", -1},
                  {"min_p", 0},
@@ -259,8 +283,11 @@ std::string WriteRequest(const Dialect& dialect, const ModelRequest& request) {
 }
 
 Result<ModelReply> ReadReply(std::string_view body, ModelApi api) {
-  const Json json = ParseServerJson(body);
-  if (json.is_discarded()) return NoReply("the reply is not JSON");
+  const Result<Json> parsed = ReadJson(body);
+  if (!parsed && parsed.error().code == ErrorCode::kCorrupt)
+    return NoReply("the reply is not JSON");
+  if (!parsed) return NoReply("the reply " + parsed.error().message);
+  const Json& json = *parsed;
   if (api == ModelApi::kResponses) return ReadResponsesOutput(json);
   if (api == ModelApi::kMessages) return ReadMessagesOutput(json);
   const Json* choices = Member(json, "choices", Json::value_t::array);
@@ -269,16 +296,21 @@ Result<ModelReply> ReadReply(std::string_view body, ModelApi api) {
     return NoReply("the reply has no `choices`" + (message.empty() ? "" : ": " + message));
   }
   const Json& choice = choices->front();
-  ModelReply reply{.stop = StopOfChoice(choice)};
+  ModelReply reply;
+  ReadStopReason(TextIn(choice, "finish_reason"), reply);
   if (const Json* message = Member(choice, "message", Json::value_t::object)) {
     reply.text = ContentIn(*message, "content");
-    if (reply.text.empty()) reply.text = TextIn(*message, "refusal");
+    if (const std::string refusal = TextIn(*message, "refusal");
+        reply.text.empty() && !refusal.empty()) {
+      reply.text = refusal;
+      reply.Interrupt(SetAsideReason::kRefusedReply);
+    }
     reply.reasoning = ReasoningIn(*message);
     reply.call = CallIn(*message);
     if (reply.call) reply.message = message->dump();
   } else if (Member(choice, "text", Json::value_t::string)) {
     reply.text = TextIn(choice, "text");
-  } else if (reply.stop != GenerationStop::kLength) {  // Hidden reasoning may use every token.
+  } else if (reply.stop == GenerationStop::kDone) {  // Hidden reasoning may use every token.
     return NoReply("the reply's first choice has neither `message` nor `text`");
   }
   reply.ids = IdsIn(choice, "token_ids");
@@ -293,15 +325,7 @@ Result<ModelReply> ReadReply(std::string_view body, ModelApi api) {
        {TextIn(json, "system_fingerprint"),
         json.contains("metadata") ? TextIn(json["metadata"], "weight_version") : ""})
     if (!version.empty()) reply.served += (reply.served.empty() ? "" : " ") + version;
-  if (const Json* usage = Member(json, "usage", Json::value_t::object)) {
-    reply.prompt_tokens = CountIn(*usage, "prompt_tokens");
-    if (const Json* details = Member(*usage, "prompt_tokens_details", Json::value_t::object))
-      reply.cached_tokens = CountIn(*details, "cached_tokens");
-    reply.tokens = CountIn(*usage, "completion_tokens");
-    // Gemini bills its reasoning as output, but counts it only in the total.
-    if (reply.prompt_tokens > 0)
-      reply.tokens = std::max(reply.tokens, CountIn(*usage, "total_tokens") - reply.prompt_tokens);
-  }
+  ReadUsage(json, api, reply);
   return reply;
 }
 

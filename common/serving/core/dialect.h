@@ -18,6 +18,7 @@
 #include "common/base/result.h"
 #include "common/model/episodes/tool.h"
 #include "common/serving/core/attempts.h"
+#include "common/serving/core/token_usage.h"
 #include "schema/trajectory.h"
 
 namespace warpsmith {
@@ -72,7 +73,11 @@ struct ModelRequest {
   std::string agent_fields;
   std::vector<int32_t> stop_ids;  // Only the dialects that can be trained take these.
   bool streams = false;           // A streamed reply has no token ids.
+  bool asks_for_usage = true;     // A stream of completions reports its usage only on request.
 };
+
+// Returns whether the request asks for a stream, after the operator's `extra` and `field_names`.
+[[nodiscard]] bool AsksForStream(const ModelRequest& request);
 
 // The body. Texts that are not UTF-8 are mended.
 std::string WriteRequest(const Dialect& dialect, const ModelRequest& request);
@@ -84,6 +89,8 @@ struct ModelReply {
   std::optional<ToolRequest> call;  // the first, where it made several
   std::string message;              // with a call: the JSON for Generation::message
   GenerationStop stop = GenerationStop::kDone;
+  SetAsideReason fault =
+      SetAsideReason::kNone;  // It is set if, and only if, `stop` is kInterrupted.
   std::vector<int32_t> prompt_ids, ids;
   std::vector<float> log_probs;
   // Of the weights, where the server names them: {1, the number in their name}; {0, 0}: no number.
@@ -93,10 +100,16 @@ struct ModelReply {
   std::string weights;      // the name of those that wrote its end; empty: the server gave none
   std::string served;       // model and version of its weights, as the server names them
   std::string disbelieved;  // what was left out since it cannot be; empty: nothing
+  bool has_absurd_log_probs = false;  // One of those was a number, but no sampled token's.
   // As the server counts; 0: it does not say.
   int64_t prompt_tokens = 0, tokens = 0;
-  int64_t cached_tokens = 0;  // The server read this many of the prompt's tokens from its cache.
-  std::string body;           // as the server sent it
+  TokenUsage billed;  // It may exceed those two by tokens that are not part of the context.
+  std::string body;   // as the server sent it
+
+  void Interrupt(SetAsideReason reason) {
+    stop = GenerationStop::kInterrupted;
+    fault = reason;
+  }
 };
 
 // kCorrupt: it is no such reply; the message says why. Servers are not trusted: figures that cannot

@@ -11,6 +11,25 @@ std::string EventsOfData(const std::vector<std::string>& data) {
   return events;
 }
 
+// The bytes arrive one at a time. Returns nothing for a stream that failed or has not ended.
+std::optional<Json> BodyOfEvents(ModelApi api, std::string_view events) {
+  EventSplitter splitter;
+  StreamAssembler assembler(api);
+  for (size_t at = 0; at < events.size(); ++at)
+    for (const std::string& event : splitter.Append(events.substr(at, 1))) assembler.Add(event);
+  assembler.Add(splitter.rest());
+  if (!assembler.has_reply_ended() || !assembler.error().empty()) return std::nullopt;
+  return assembler.Body();
+}
+
+Json MessageOfDeltas(const std::vector<std::string>& deltas) {
+  std::vector<std::string> data;
+  for (const std::string& delta : deltas)
+    data.push_back(R"({"choices": [{"delta": )" + delta + "}]}");
+  data.emplace_back(R"({"choices": [{"finish_reason": "stop"}]})");
+  return BodyOfEvents(ModelApi::kChat, EventsOfData(data)).value()["choices"][0]["message"];
+}
+
 struct StreamedReply {
   ModelApi api;
   std::vector<std::string> data;  // The reply is whole only with the last one.
@@ -50,12 +69,12 @@ std::vector<StreamedReply> StreamedReplies() {
 
 TEST(EventStream, AssemblesTheTextTheCallsAndTheUsage) {
   for (const auto& [api, data] : StreamedReplies()) {
-    const std::string body = ReplyOfEvents(api, EventsOfData(data)).value();
+    const std::string body = BodyOfEvents(api, EventsOfData(data)).value().dump();
     EXPECT_THAT(body, ::testing::ContainsRegex("cmd.{3,5}ls"));
     const ModelReply reply = ReadReply(body, api).value();
     EXPECT_EQ(reply.text, "Hello") << body;
     EXPECT_EQ(reply.prompt_tokens, 100) << body;
-    EXPECT_EQ(reply.cached_tokens, 90) << body;
+    EXPECT_EQ(reply.billed.cache_reads, 90) << body;
     EXPECT_EQ(reply.tokens, 7) << body;
   }
 }
@@ -64,11 +83,70 @@ TEST(EventStream, RejectsEveryPrefixAndQuotesAnError) {
   for (auto [api, data] : StreamedReplies()) {
     const std::string whole = EventsOfData(data);
     for (size_t size = 0; size < whole.rfind('}'); ++size)
-      ASSERT_FALSE(ReplyOfEvents(api, whole.substr(0, size))) << size;
+      ASSERT_FALSE(BodyOfEvents(api, whole.substr(0, size))) << size;
     data.back() = R"({"type": "error", "error": {"type": "overloaded_error"}})";
-    EXPECT_THAT(ReplyOfEvents(api, EventsOfData(data)).error().message,
-                ::testing::HasSubstr("overloaded_error"));
+    StreamAssembler assembler(api);
+    for (const std::string& one : data) assembler.Add("data: " + one);
+    EXPECT_THAT(assembler.error(), ::testing::HasSubstr("overloaded_error"));
   }
+}
+
+TEST(EventStream, KeepsGeminisSignatureAndTellsItsCallsApart) {
+  for (const std::string index : {"", R"("index": 0, )"}) {
+    const auto delta = [&](const std::string& members) {
+      return R"({"tool_calls": [{)" + index + members + "}]}";
+    };
+    const Json calls = MessageOfDeltas(
+        {delta(R"("id": "a", "function": {"name": "measure", "arguments": "{"})"),
+         delta(R"("function": {"arguments": "}"})"),
+         delta(R"("extra_content": {"google": {"thought_signature": "c2ln"}})"),
+         delta(R"("id": "b", "function": {"name": "compile", "arguments": "{}"})")})["tool_calls"];
+    ASSERT_EQ(calls.size(), 2U);
+    EXPECT_EQ(calls[0]["function"], Json({{"name", "measure"}, {"arguments", "{}"}}));
+    EXPECT_EQ(calls[0]["extra_content"]["google"]["thought_signature"], "c2ln");
+    EXPECT_EQ(calls[1]["id"], "b");
+  }
+}
+
+TEST(EventStream, JoinsTheReasoningPartsOfMistralAndOpenRouter) {
+  const std::string thinking =
+      R"({"content": [{"type": "thinking", "thinking": [{"type": "text", "text": "ab"}]}]})";
+  EXPECT_EQ(MessageOfDeltas({R"({"content": ""})", thinking, thinking, R"({"content": "c"})",
+                             R"({"content": "d"})"})["content"],
+            Json::parse(R"([{"type": "thinking", "thinking": [{"type": "text", "text": "abab"}]},
+                            {"type": "text", "text": "cd"}])"));
+  EXPECT_EQ(
+      MessageOfDeltas({R"({"reasoning_details": [{"type": "reasoning.text", "text": "a"}]})",
+                       R"({"reasoning_details": [{"type": "reasoning.text", "signature": "s"}]})",
+                       R"({"reasoning_details": [{"type": "reasoning.encrypted", "data": "x"}]})"})
+          ["reasoning_details"],
+      Json::parse(R"([{"type": "reasoning.text", "text": "a", "signature": "s"},
+                      {"type": "reasoning.encrypted", "data": "x"}])"));
+}
+
+TEST(EventStream, AssemblesACompletion) {
+  const std::string events =
+      EventsOfData({R"({"choices": [{"text": "He"}]})",
+                    R"({"choices": [{"text": "y", "finish_reason": "length"}]})"});
+  const std::string body = BodyOfEvents(ModelApi::kCompletions, events).value().dump();
+  const ModelReply reply = ReadReply(body, ModelApi::kCompletions).value();
+  EXPECT_EQ(reply.text, "Hey");
+  EXPECT_EQ(reply.stop, GenerationStop::kLength);
+}
+
+TEST(EventStream, AKeepAliveIsNoOutput) {
+  for (const ModelApi api : {ModelApi::kChat, ModelApi::kResponses, ModelApi::kMessages})
+    for (const char* event :
+         {": OPENROUTER PROCESSING", R"(data: {"type": "ping"})", R"(data: {"type": "keepalive"})",
+          R"(data: {"choices": [{"delta": {"content": ""}}]})"})
+      EXPECT_EQ(StreamAssembler(api).Add(event), StreamAssembler::Event::kOther) << event;
+}
+
+TEST(EventStream, HoldsOnlyTheTextOfALongReply) {
+  StreamAssembler assembler(ModelApi::kChat);
+  for (int token = 0; token < 1000; ++token)
+    assembler.Add(R"(data: {"id": "chatcmpl-1", "choices": [{"delta": {"content": "abc"}}]})");
+  EXPECT_EQ(assembler.held_bytes(), 3000U);
 }
 
 }  // namespace

@@ -61,6 +61,96 @@ TEST(SamplingFields, TrainingOverridesServerDefaultsAndTheOperator) {
   EXPECT_EQ(body.at("logprobs"), true);
 }
 
+TEST(Streams, AskForTheirUsage) {
+  for (const char* dialect : {"openai", "completions"})
+    EXPECT_EQ(BodyFor(dialect, {.streams = true}).at("stream_options")["include_usage"], true);
+  EXPECT_FALSE(BodyFor("responses", {.streams = true}).contains("stream_options"));
+  EXPECT_TRUE(BodyFor("vllm", {.extra = R"({"stream": true})"}).contains("stream_options"));
+  const ModelRequest agents{.agent_fields = R"({"stream_options": {"include_usage": false}})",
+                            .streams = true};
+  EXPECT_EQ(BodyFor("openai", agents)["stream_options"]["include_usage"], true);
+}
+
+TEST(Streams, AreTurnedOffByTheOperatorAndByTraining) {
+  for (const ModelRequest& request :
+       {ModelRequest{.extra = R"({"stream": false})", .streams = true},
+        ModelRequest{.field_names = {{"stream", ""}}, .streams = true},
+        ModelRequest{.exact_sampling = true, .extra = R"({"stream": true})"}}) {
+    const Json body = BodyFor("vllm", request);
+    EXPECT_FALSE(body.value("stream", false));
+    EXPECT_FALSE(body.contains("stream_options"));
+    EXPECT_EQ(body.at("return_token_ids"), true);
+  }
+}
+
+TEST(Streams, ARejectionShowsWhatTheServerSupports) {
+  EXPECT_EQ(StreamSupportShownBy(422, R"({"message": {"detail": [{"msg": "Extra inputs",
+                                          "loc": ["body", "stream_options", "include_usage"]}]}})"),
+            StreamSupport::kWithoutUsage);
+  EXPECT_EQ(StreamSupportShownBy(400, R"({"error": {"message":
+      "Your organization must be verified to stream this model."}})"),
+            StreamSupport::kNone);
+  EXPECT_EQ(StreamSupportShownBy(400, R"({"error": {"message": "An upstream error."}})"),
+            StreamSupport::kWithUsage);
+}
+
+double CostOfReply(const std::string& body, ModelApi api) {
+  const TokenPrices prices{.prompt = 1e6, .cache_read = 1e5, .cache_write = 1.25e6, .reply = 5e6};
+  return PriceOf(ReadReply(body, api).value().billed, prices).cost;
+}
+
+TEST(Usage, CacheWritesArePricedByTheirLifetime) {
+  EXPECT_DOUBLE_EQ(CostOfReply(R"({"content": [], "usage": {"input_tokens": 1, "output_tokens": 2,
+      "cache_read_input_tokens": 30, "cache_creation_input_tokens": 500,
+      "cache_creation": {"ephemeral_5m_input_tokens": 400, "ephemeral_1h_input_tokens": 100}}})",
+                               ModelApi::kMessages),
+                   1 + 2 * 5 + 30 * 0.1 + 400 * 1.25 + 100 * 2);
+  EXPECT_DOUBLE_EQ(CostOfReply(R"({"output": [], "usage": {"input_tokens": 531, "output_tokens": 2,
+      "input_tokens_details": {"cached_tokens": 30, "cache_write_tokens": 500,
+      "cache_write_tokens_details": {"ttl_30m_tokens": 400, "ttl_12h_tokens": 100}}}})",
+                               ModelApi::kResponses),
+                   1 + 2 * 5 + 30 * 0.1 + 400 * 1.25 + 100 * 2.5);
+  EXPECT_DOUBLE_EQ(CostOfReply(R"({"choices": [{"text": ""}], "usage": {"prompt_tokens": 401,
+      "prompt_tokens_details": {"cache_write_tokens": 400}}})",
+                               ModelApi::kChat),
+                   1 + 400 * 1.25);
+}
+
+TEST(Usage, ACompactionIsBilledButIsNoPartOfTheContext) {
+  const ModelReply reply = ReadReply(R"({"content": [], "usage": {"input_tokens": 20,
+      "output_tokens": 3, "iterations": [{"type": "compaction", "input_tokens": 900,
+      "output_tokens": 70}, {"type": "message", "input_tokens": 20, "output_tokens": 3}]}})",
+                                     ModelApi::kMessages)
+                               .value();
+  EXPECT_EQ(reply.prompt_tokens, 20);
+  EXPECT_EQ(reply.billed, (TokenUsage{.prompt = 920, .reply = 73}));
+}
+
+TEST(StopReasons, ARefusalOrAFullContextIsNoNormalEnd) {
+  const auto fault = [](const std::string& body, ModelApi api) {
+    const ModelReply reply = ReadReply(body, api).value();
+    EXPECT_EQ(reply.stop == GenerationStop::kInterrupted, reply.fault != SetAsideReason::kNone);
+    return reply.fault;
+  };
+  for (const auto& [word, expected] : std::map<std::string, SetAsideReason>{
+           {"end_turn", SetAsideReason::kNone},
+           {"refusal", SetAsideReason::kRefusedReply},
+           {"content_filter", SetAsideReason::kRefusedReply},
+           {"model_context_window_exceeded", SetAsideReason::kContextOverflow},
+           {"abort", SetAsideReason::kAbortedReply}}) {
+    EXPECT_EQ(fault(R"({"content": [], "stop_reason": ")" + word + R"("})", ModelApi::kMessages),
+              expected);
+    EXPECT_EQ(fault(R"({"choices": [{"text": "", "finish_reason": ")" + word + R"("}]})",
+                    ModelApi::kChat),
+              expected);
+  }
+  EXPECT_EQ(fault(R"({"choices": [{"message": {"refusal": "No."}}]})", ModelApi::kChat),
+            SetAsideReason::kRefusedReply);
+  EXPECT_EQ(fault(R"({"output": [{"type": "message", "content": [{"type": "refusal"}]}]})",
+                  ModelApi::kResponses),
+            SetAsideReason::kRefusedReply);
+}
+
 TEST(ChatToolCalls, GoBackAsTheyCame) {
   for (const char* provider : {"deepseek", "gemini", "mistral"}) {
     const Json response = ProviderReply(provider);

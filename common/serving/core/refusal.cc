@@ -68,6 +68,49 @@ bool IsOutOfQuota(std::string_view body) {
   return ContainsAny(body, {"insufficient_quota", "credit balance is too low", "RequestsPerDay"});
 }
 
+// These phrases are those of OpenAI, Anthropic, Gemini, vLLM, SGLang and llama.cpp.
+bool IsContextOverflow(std::string_view body) {
+  return ContainsAny(body, {"context_length_exceeded", "context length", "context window",
+                            "prompt is too long", "context size", "maximum model length",
+                            "exceeds the maximum number of tokens", "exceed context limit"});
+}
+
+// These phrases are those of OpenAI, Azure, Anthropic, DeepSeek and Alibaba.
+bool IsContentRefusal(std::string_view body) {
+  return ContainsAny(body,
+                     {"policy_violation", "usage policy", "bio_policy", "content_filter",
+                      "content filtering policy", "Content Exists Risk", "data_inspection_failed"});
+}
+
+bool ExceedsRateLimitAlone(std::string_view body) {
+  return ContainsAny(body, {"Request too large for"});
+}
+
+int StatusOfErrorObject(std::string_view error) {
+  const int64_t code = CountIn(ParseServerJson(error), "code");
+  if (code >= 400 && code < 600) return static_cast<int>(code);
+  if (ContainsAny(error, {"overloaded"})) return 529;
+  if (ContainsAny(error, {"rate_limit", "insufficient_quota"})) return 429;
+  const bool blames_request = ContainsAny(error, {"invalid_request_error", "invalid_prompt"}) ||
+                              IsContextOverflow(error) || IsContentRefusal(error);
+  return blames_request ? 400 : 500;
+}
+
+// Mistral rejects `stream_options`, and OpenAI streams some models only for verified accounts.
+StreamSupport StreamSupportShownBy(int status, std::string_view body) {
+  if (status != 400 && status != 422) return StreamSupport::kWithUsage;
+  const std::string message = " " + ErrorMessageIn(ParseServerJson(body));
+  if (ContainsAny(message, {"stream_options", "include_usage"}))
+    return StreamSupport::kWithoutUsage;
+  return ContainsAny(message, {" stream", "Stream", "`stream", "'stream", "\"stream", ".stream"})
+             ? StreamSupport::kNone
+             : StreamSupport::kWithUsage;
+}
+
+bool IsUnflushedCache(std::string_view body) {
+  return ContainsAny(body, {"Weights were updated, but the cache was not flushed"});
+}
+
 std::string RejectedFieldAdvice(const Dialect& dialect, std::string_view message) {
   if (ContainsAny(message, {"tool choice requires", "tool parsing is disabled"}))
     return "Start vLLM with --enable-auto-tool-choice and a --tool-call-parser.";

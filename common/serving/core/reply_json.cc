@@ -1,33 +1,16 @@
 #include "common/serving/core/reply_json.h"
 
+#include "common/wire/json_reader.h"
+
 namespace warpsmith {
 namespace {
 
-constexpr int kMaxJsonDepth = 64;
 constexpr int64_t kMaxTokenCount = 400'000'000;
-
-bool NestsTooDeeply(std::string_view text) {
-  int depth = 0;
-  bool in_string = false;
-  for (size_t i = 0; i < text.size(); ++i) {
-    const char c = text[i];
-    if (c == '"') in_string = !in_string;
-    if (in_string) {
-      if (c == '\\') ++i;
-    } else if (c == '[' || c == '{') {
-      if (++depth > kMaxJsonDepth) return true;
-    } else if (c == ']' || c == '}') {
-      --depth;
-    }
-  }
-  return false;
-}
 
 }  // namespace
 
 Json ParseServerJson(std::string_view text) {
-  if (NestsTooDeeply(text)) return Json::value_t::discarded;
-  return ParseJson(text);
+  return ReadJson(text).value_or(Json::value_t::discarded);
 }
 
 const Json* Member(const Json& json, const char* name, Json::value_t type) {

@@ -16,6 +16,12 @@ namespace warpsmith {
 
 // Returns null if the member is missing or has another type.
 [[nodiscard]] const Json* Member(const Json& json, const char* name, Json::value_t type);
+// Returns an empty object if the member is missing or is no object.
+[[nodiscard]] inline const Json& ObjectIn(const Json& json, const char* name) {
+  static const Json kEmpty = Json::object();
+  const Json* object = Member(json, name, Json::value_t::object);
+  return object != nullptr ? *object : kEmpty;
+}
 // These return "" and 0 if the member is missing or is not a string or a plausible count.
 [[nodiscard]] std::string TextIn(const Json& json, const char* name);
 [[nodiscard]] int64_t CountIn(const Json& json, const char* name);

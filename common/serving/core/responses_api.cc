@@ -1,10 +1,12 @@
 #include "common/serving/core/responses_api.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/serving/core/refusal.h"
 #include "common/serving/core/reply_json.h"
 #include "common/serving/core/tool_messages.h"
+#include "common/serving/core/usage_report.h"
 
 namespace warpsmith {
 namespace {
@@ -14,11 +16,21 @@ void AppendParagraph(const std::string& paragraph, std::string& text) {
   text += paragraph;
 }
 
-GenerationStop StopOfResponse(const Json& response) {
-  if (TextIn(response, "status") != "incomplete") return GenerationStop::kDone;
-  const Json* details = Member(response, "incomplete_details", Json::value_t::object);
-  return details && TextIn(*details, "reason") != "max_output_tokens" ? GenerationStop::kInterrupted
-                                                                      : GenerationStop::kLength;
+void ReadResponseStatus(const Json& response, ModelReply& reply) {
+  if (TextIn(response, "status") != "incomplete") return;
+  const std::string reason = TextIn(ObjectIn(response, "incomplete_details"), "reason");
+  if (reason.empty() || reason == "max_output_tokens")
+    reply.stop = GenerationStop::kLength;
+  else
+    reply.Interrupt(reason == "content_filter" ? SetAsideReason::kRefusedReply
+                                               : SetAsideReason::kAbortedReply);
+}
+
+bool IsRefusalMessage(const Json& item) {
+  const Json* parts = Member(item, "content", Json::value_t::array);
+  return parts != nullptr && std::any_of(parts->begin(), parts->end(), [](const Json& part) {
+           return TextIn(part, "type") == "refusal";
+         });
 }
 
 }  // namespace
@@ -45,10 +57,12 @@ Result<ModelReply> ReadResponsesOutput(const Json& response) {
                 (output ? "the response has the status " + status : "the reply has no `output`") +
                     (message.empty() ? "" : ": " + message));
   }
-  ModelReply reply{.stop = StopOfResponse(response), .served = TextIn(response, "model")};
+  ModelReply reply{.served = TextIn(response, "model")};
+  ReadResponseStatus(response, reply);
   for (const Json& item : *output) {
     const std::string type = TextIn(item, "type");
     if (type == "message") AppendParagraph(ContentIn(item, "content"), reply.text);
+    if (IsRefusalMessage(item)) reply.Interrupt(SetAsideReason::kRefusedReply);
     if (type == "reasoning") {
       const std::string full = ContentIn(item, "content");
       AppendParagraph(full.empty() ? ContentIn(item, "summary") : full, reply.reasoning);
@@ -57,12 +71,7 @@ Result<ModelReply> ReadResponsesOutput(const Json& response) {
       reply.call = ToolRequest{TextIn(item, "name"), TextIn(item, "arguments")};
   }
   if (reply.call) reply.message = output->dump();
-  if (const Json* usage = Member(response, "usage", Json::value_t::object)) {
-    reply.prompt_tokens = CountIn(*usage, "input_tokens");
-    if (const Json* details = Member(*usage, "input_tokens_details", Json::value_t::object))
-      reply.cached_tokens = CountIn(*details, "cached_tokens");
-    reply.tokens = CountIn(*usage, "output_tokens");
-  }
+  ReadUsage(response, ModelApi::kResponses, reply);
   return reply;
 }
 

@@ -1,6 +1,7 @@
 #include "common/serving/core/tries.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace warpsmith {
 namespace {
@@ -28,7 +29,8 @@ TryEnd::Kind KindOfStatus(int status) {
   return status >= 400 && status < 500 ? TryEnd::Kind::kRefused : TryEnd::Kind::kBroken;
 }
 
-AfterTry Tries::After(TimePoint now, const TryEnd& end, std::optional<TimePoint> last_reply) {
+AfterTry Tries::After(TimePoint now, const TryEnd& end, std::optional<TimePoint> last_output) {
+  const TimePoint previous_end = std::exchange(last_end_, now);
   if (end.out_of_quota) return AfterTry::kRefused;
   if (end.kind == TryEnd::Kind::kPaused) {
     paused_since_ = paused_since_.value_or(now);
@@ -37,14 +39,16 @@ AfterTry Tries::After(TimePoint now, const TryEnd& end, std::optional<TimePoint>
     return now - *paused_since_ <= rules_.patience ? AfterTry::kAgain : AfterTry::kRefused;
   }
   paused_since_.reset();
+  if (count_ > 0) waited_ += count_ + 1 < rules_.broken ? wait_ : now - previous_end;
+  if (end.status == 429 && last_output && *last_output > previous_end) waited_ = {};
   wait_ = std::min(rules_.longest_backoff, rules_.backoff * (1 << std::min(count_++, 20)));
   if (end.retry_after) wait_ = std::max(wait_, *end.retry_after);
-  const bool patient = now + wait_ - began_ <= rules_.patience;
+  const bool patient = waited_ + wait_ <= rules_.patience;
   switch (end.kind) {
     case TryEnd::Kind::kReplied: return AfterTry::kDone;
     case TryEnd::Kind::kRefused: {
       const bool hopeless = end.rejects_field || (end.status >= 401 && end.status <= 404);
-      return hopeless || !last_reply ? AfterTry::kRefused : AfterTry::kLost;
+      return hopeless ? AfterTry::kRefused : AfterTry::kLost;
     }
     case TryEnd::Kind::kBroken:
       return ++broken_ < rules_.broken && patient ? AfterTry::kAgain : AfterTry::kLost;
@@ -52,7 +56,7 @@ AfterTry Tries::After(TimePoint now, const TryEnd& end, std::optional<TimePoint>
     case TryEnd::Kind::kAway: break;
   }
   if (patient) return AfterTry::kAgain;
-  return last_reply && *last_reply > began_ ? AfterTry::kLost : AfterTry::kRefused;
+  return last_output && *last_output > began_ ? AfterTry::kLost : AfterTry::kRefused;
 }
 
 }  // namespace warpsmith

@@ -8,7 +8,10 @@
 //   is late, too large or none at all    masked
 //   401 to 404, an exhausted quota or    refused: nothing helps but the operator
 //   an unsupported field
-//   any other 4xx                        lost, if this server ever replied; else refused
+//   any other 4xx                        lost
+//
+// Patience measures the lack of progress. It does not count the time for which the server worked on
+// the first tries, nor a rate limit while the server generates for other requests.
 #pragma once
 
 #include <optional>
@@ -22,7 +25,7 @@ struct TryRules {
   int broken = 3;                                      // tries that may break
   Duration backoff = std::chrono::seconds(1);          // before the second try; doubles,
   Duration longest_backoff = std::chrono::minutes(1);  // up to this
-  Duration patience = std::chrono::minutes(20);        // from the first try on
+  Duration patience = std::chrono::minutes(20);
 };
 
 // How a try ended.
@@ -40,17 +43,18 @@ enum class AfterTry { kDone, kAgain, kLost, kRefused };
 
 class Tries {
  public:
-  Tries(const TryRules& rules, TimePoint began) : rules_(rules), began_(began) {}
+  Tries(const TryRules& rules, TimePoint began) : rules_(rules), began_(began), last_end_(began) {}
 
-  // `last_reply`: when this server last gave one, to whomever. While it does, nothing is wrong with
-  // it: whoever had no luck loses a turn.
-  AfterTry After(TimePoint now, const TryEnd& end, std::optional<TimePoint> last_reply);
+  // `last_output` is when the server last generated anything, for any request. While it does, a
+  // request that runs out of patience loses only its turn.
+  AfterTry After(TimePoint now, const TryEnd& end, std::optional<TimePoint> last_output);
   // After kAgain: how long to wait.
   Duration wait() const { return wait_; }
 
  private:
   TryRules rules_;
-  TimePoint began_;
+  TimePoint began_, last_end_;
+  Duration waited_{};  // This time counts against the patience.
   int count_ = 0, broken_ = 0;
   Duration wait_{};
   std::optional<TimePoint> paused_since_;

@@ -35,8 +35,27 @@ TEST_F(TriesTest, AServerThatIsAwayIsWaitedForUntilPatienceEnds) {
 
 TEST_F(TriesTest, WhoHadNoLuckWithAServerThatRepliesToOthersLosesATurn) {
   AfterTry after = AfterTry::kAgain;
-  while (after == AfterTry::kAgain) after = End({Kind::kAway, 429, {}}, true);
+  while (after == AfterTry::kAgain) after = End({Kind::kAway, 503, {}}, true);
   EXPECT_EQ(after, AfterTry::kLost);
+}
+
+TEST_F(TriesTest, ARateLimitIsWaitedOutWhileTheServerGeneratesForOthers) {
+  while (now_ < TimePoint{} + 10 * kRules.patience)
+    ASSERT_EQ(End({Kind::kAway, 429, {}}, true), AfterTry::kAgain);
+  int tries = 0;
+  while (End({Kind::kAway, 429, {}}) == AfterTry::kAgain) ++tries;
+  EXPECT_EQ(tries, 6) << "The patience starts with the server's last output.";
+}
+
+TEST_F(TriesTest, AnErrorAfterALongRequestIsRetriedTwice) {
+  for (const auto& [end, last] : {std::pair{TryEnd{Kind::kAway, 502, {}}, AfterTry::kRefused},
+                                  std::pair{TryEnd{Kind::kBroken, 200, {}}, AfterTry::kLost}}) {
+    tries_ = Tries(kRules, now_);
+    for (const AfterTry expected : {AfterTry::kAgain, AfterTry::kAgain, last}) {
+      now_ += 2 * kRules.patience;
+      EXPECT_EQ(End(end), expected);
+    }
+  }
 }
 
 TEST_F(TriesTest, APausedServerIsRetriedSoonAndCausesNoBackoff) {
@@ -69,9 +88,9 @@ TEST_F(TriesTest, BrokenRepliesLoseTheTurnAndNoMore) {
   EXPECT_EQ(End({Kind::kBroken, 0, {}}), AfterTry::kLost);
 }
 
-TEST_F(TriesTest, ARefusalIsHopelessUnlessTheServerRepliedBefore) {
+TEST_F(TriesTest, ARejectedRequestLosesOnlyItsTurnUnlessItsKeyIsWrong) {
   EXPECT_EQ(End({Kind::kRefused, 401, {}}, true), AfterTry::kRefused);
-  EXPECT_EQ(End({Kind::kRefused, 400, {}}, false), AfterTry::kRefused);
+  EXPECT_EQ(End({Kind::kRefused, 400, {}}, false), AfterTry::kLost);
   EXPECT_EQ(End({Kind::kRefused, 400, {}}, true), AfterTry::kLost);
 }
 

@@ -33,6 +33,8 @@ constexpr std::array kAdviceRules = {
     AdviceRule{"sglang", "", 0, "incompatible with the current LoRA memory pool",
                "start SGLang with --lora-target-modules all and a --max-lora-rank of at least "
                "policy.lora_rank"},
+    AdviceRule{"sglang", "", 0, "data-parallel replicas are not supported",
+               "start one SGLang server per replica, without --dp-size, and list each in `url`"},
     AdviceRule{"sglang", "", 403, "",
                "start SGLang with --admin-api-key, and give that key in the model's "
                "admin_key_env or admin_key_file"},

@@ -37,6 +37,8 @@ TEST(WeightRoutes, AdviceNamesTheMissingFlag) {
            {"vllm", "/weight_info", 404, "", "VLLM_SERVER_DEV_MODE=1"},
            {"sglang", "/model_info", 401, R"({"error":"Unauthorized"})", "--api-key"},
            {"sglang", "/load_lora_adapter", 401, R"({"error":"Unauthorized"})", "admin_key_env"},
+           {"sglang", "/load_lora_adapter", 400,
+            "data-parallel replicas are not supported for dynamic lora loading", "--dp-size"},
            {"sglang", "/update_weights_from_disk", 403, "This endpoint requires admin API key",
             "start SGLang with --admin-api-key"},
            {"sglang", "/update_weights_from_disk", 400,

@@ -58,7 +58,7 @@ POST /load {base, dtype, full, critic, lora_rank, lora_alpha, seed, context_toke
 POST /update {step, settings: {likelihood, learning_rate, critic_learning_rate, epochs, clip_low,
               clip_high, importance_cap, kl, entropy, max_grad_norm, micro_batch_tokens,
               max_sampler_gap, minibatches = 1, mismatch_min_ratio = 0, mismatch_max_ratio = 0,
-              mismatch_min_token_ratio = 0},
+              mismatch_min_token_ratio = 0, loss = "ppo", weight_decay = 0},
               samples: [{prompt, reply, log_probs, advantage, fresh}],
               value_samples: [{prompt, target}]}
           -> {step, updates, loss, entropy, approx_kl, clip_fraction, reference_kl, sampler_gap,
@@ -68,8 +68,9 @@ POST /update {step, settings: {likelihood, learning_rate, critic_learning_rate, 
     losses of learner/loss/loss.h, and advances the step. Each of the two is clipped on its own, and
     stays unchanged if it has no samples or its learning rate is 0. `value_samples` need a critic.
     Minibatches hold whole episodes, in order. Each sample of a JSON list is an episode.
-    `skipped_samples` did not fit in memory, and `rejected_samples` belong to episodes outside the
-    `mismatch` bounds (mismatch.py). Neither counts in the policy's loss or in `tokens`. If there
+    `skipped_samples` did not fit in memory, and `rejected_samples` belong to outliers or to
+    episodes outside the `mismatch` bounds (mismatch.py).
+    Neither counts in the policy's loss or in `tokens`. If there
     are any, `skipped_replies` and `rejected_replies` list them as pairs of indices: a sequence,
     and a reply within it.
     With `likelihood`, the cross-entropy of the replies replaces PPO's objective; `log_probs`,
@@ -81,7 +82,8 @@ POST /update {step, settings: {likelihood, learning_rate, critic_learning_rate, 
     before clipping, and `max_grad_norm` 0 disables clipping. `tokens` counts reply tokens.
     The returned `micro_batch_tokens` is the size that fit in memory; pass it to the next step.
     `sampler_gap` is the mean absolute difference between the sampler's and the engine's
-    log-probabilities over fresh samples. A gap above `max_sampler_gap` is refused.
+    log-probabilities over fresh samples. A gap above `max_sampler_gap` is refused, unless a few
+    outliers cause it.
 
 POST /log_probs {step, samples: [{prompt, reply}]} -> {log_probs: [[...]]}
 
@@ -97,7 +99,8 @@ POST /tokenize {step, conversations: [{system, user, reply}]} -> {samples: [{pro
 
 POST /conversations {step, path, seed, first, count, template_kwargs, split = "train",
                      one_pass = false}
-        -> {conversations: [[{ids, replies: [[start, length]]}]], skipped, replies_too_long}
+        -> {conversations: [[{ids, replies: [[start, length]]}]], skipped, skipped_rows,
+            set_aside, replies_too_long}
     Returns the token sequences of `count` rows of chat demonstrations, from position `first` of an
     endless seeded order. `template_kwargs` is the text of a JSON object, or empty. `skipped` has a
     message for each bad row. A reply that ends beyond `context_tokens` is only counted.

@@ -11,6 +11,12 @@ from warpsmith_engine.train.conversation_formats import column, parse_conversati
 from warpsmith_engine.train.protocol import Fields
 
 _CHECKED_ROWS = 128
+# The keys are words of SetAsideReason in schema/trajectory.capnp.
+_ROW_NAMES = {
+    "malformed_row": "malformed",
+    "row_rejected_by_template": "not fitting the chat template",
+    "row_too_long": "too long",
+}
 
 
 class ConversationReader:
@@ -41,25 +47,37 @@ class ConversationReader:
             one_pass = fields.has("one_pass") and fields.flag("one_pass")
             rows = self._files.read(first, min(count, self._files.rows) if one_pass else count)
         conversations, skipped, too_long = [], [], 0
-        reasons = Counter[str]()
+        counts, examples = Counter[str](), dict[str, str]()
+
+        def set_aside(reason: str, row: Row, why: object, count: int = 1) -> None:
+            counts[reason] += count
+            examples.setdefault(reason, f"{row.place}: {why}".encode(errors="replace").decode())
+
         for row in rows:
-            reason = "malformed"
+            reason = "malformed_row"
             try:
                 parsed = parse_conversation(row.parse(), kwargs)
-                reason = "not fitting the chat template"
+                reason = "row_rejected_by_template"
                 encoded = chat.conversation(parsed, context_tokens)
             except InputError as error:
                 skipped.append(f"{row.place}: {error}")
-                reasons[reason] += 1
+                set_aside(reason, row, error)
                 continue
             conversations.append([vars(sequence) for sequence in encoded.sequences])
             too_long += encoded.replies_too_long
             if not encoded.sequences:
-                reasons["too long"] += 1
+                set_aside("row_too_long", row, f"no reply fits in {context_tokens} tokens")
+            elif encoded.replies_too_long:
+                why = f"a reply ends beyond {context_tokens} tokens"
+                set_aside("too_long_to_train", row, why, encoded.replies_too_long)
         return {
             "conversations": conversations,
             "skipped": skipped,
-            "skipped_rows": dict(reasons),
+            "skipped_rows": {name: counts[key] for key, name in _ROW_NAMES.items() if counts[key]},
+            "set_aside": [
+                {"reason": key, "count": count, "example": examples[key]}
+                for key, count in counts.items()
+            ],
             "replies_too_long": too_long,
         }
 

@@ -99,6 +99,7 @@ class Engine:
             "float32": state.all_float32,
             "context_tokens": state.request.context_tokens,
             "stop_ids": state.stop_ids,
+            "vocabulary": state.policy.head.vocabulary,
             "note": "; ".join(filter(None, (state.note, sockets_note(self._transports)))),
             "transports": [asdict(each) for each in self._transports],
         }

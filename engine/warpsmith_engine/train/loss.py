@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 import torch
 
-from warpsmith_engine.train.protocol import Settings
+from warpsmith_engine.train.protocol import POLICY_LOSSES, Settings
 
 TOTALS = ("loss", "entropy", "approx_kl", "clip_fraction", "reference_kl")
 _COEFFICIENTS = ("clip_low", "clip_high", "importance_cap", "kl", "entropy")
@@ -17,6 +17,8 @@ class _Settings(ctypes.Structure):
         *((name, ctypes.c_double) for name in _COEFFICIENTS),
         ("batch_tokens", ctypes.c_int64),
         ("likelihood", ctypes.c_int64),
+        ("policy_loss", ctypes.c_int64),
+        ("batch_replies", ctypes.c_int64),
     )
 
 
@@ -35,6 +37,30 @@ class Tokens(NamedTuple):
     entropy: torch.Tensor
 
 
+class Replies(NamedTuple):
+    """What GSPO needs beside the tokens."""
+
+    rows: torch.Tensor  # Each token has a row of `reply_rows`.
+    in_batch: int
+
+
+def reply_rows(
+    settings: Settings,
+    lengths: torch.Tensor,
+    now: torch.Tensor,
+    proximal: torch.Tensor,
+    behaviour: torch.Tensor,
+) -> torch.Tensor:
+    """Returns a `WarpsmithLossReply` for each token of consecutive whole replies."""
+    now, proximal, behaviour = (each.detach().double() for each in (now, proximal, behaviour))
+    weight = (proximal - behaviour).exp().clamp(max=settings.importance_cap)
+    terms = torch.stack([torch.ones_like(now), now - proximal, weight], dim=1)
+    reply = torch.repeat_interleave(lengths)
+    rows = terms.new_zeros(len(lengths), 3).index_add_(0, reply, terms)[reply]
+    rows[:, 1:] /= rows[:, :1]
+    return rows
+
+
 class Loss:
     def __init__(self, library: Path) -> None:
         """Raises OSError or AttributeError if the file is not the loss library."""
@@ -42,18 +68,27 @@ class Loss:
         pointer, count = ctypes.c_void_p, ctypes.c_int64
         self._function = functions.WarpsmithLoss
         self._function.restype = _Totals
-        self._function.argtypes = (ctypes.POINTER(_Settings), pointer, count, pointer)
+        self._function.argtypes = (ctypes.POINTER(_Settings), pointer, count, pointer, pointer)
         self._value_function = functions.WarpsmithValueLoss
         self._value_function.restype = ctypes.c_double
         self._value_function.argtypes = (pointer, pointer, count, count, pointer)
 
-    def backward(self, settings: Settings, batch_tokens: int, tokens: Tokens) -> torch.Tensor:
+    def backward(
+        self, settings: Settings, batch_tokens: int, tokens: Tokens, replies: Replies | None = None
+    ) -> torch.Tensor:
         """Backpropagates the loss through `now` and `entropy`, and returns the `TOTALS`."""
         rows = torch.stack([column.detach().to("cpu", torch.float64) for column in tokens], dim=1)
         slopes = torch.empty(len(rows), 2, dtype=torch.float64)
         coefficients = (getattr(settings, name) for name in _COEFFICIENTS)
-        packed = _Settings(*coefficients, batch_tokens, settings.likelihood)
-        totals = self._function(packed, rows.data_ptr(), len(rows), slopes.data_ptr())
+        kind = POLICY_LOSSES.index(settings.loss)
+        packed = _Settings(*coefficients, batch_tokens, settings.likelihood, kind)
+        reply_address = None
+        if settings.loss == "gspo":
+            assert replies and replies.rows.is_contiguous() and len(replies.rows) == len(rows)
+            packed.batch_replies, reply_address = replies.in_batch, replies.rows.data_ptr()
+        totals = self._function(
+            packed, rows.data_ptr(), len(rows), slopes.data_ptr(), reply_address
+        )
         slopes = slopes.to(tokens.now)
         surrogate = tokens.now @ slopes[:, 0] + tokens.entropy @ slopes[:, 1]
         torch.autograd.backward(surrogate)

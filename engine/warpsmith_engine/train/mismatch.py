@@ -5,6 +5,8 @@ Ranks that share a sequence all report it, which changes neither a mean nor a mi
 
 import math
 from collections import defaultdict
+from collections.abc import Iterable
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -15,25 +17,58 @@ from warpsmith_engine.train.passes import Outputs
 from warpsmith_engine.train.protocol import Settings
 from warpsmith_engine.train.sequences import TokenSequence
 
+# Sampling gives a token's probability ratio a mean of 1, however stale the sampler is. By Markov's
+# inequality, fewer than one honest token in three million has a larger log-ratio than this.
+_MAX_LOG_RATIO = 15.0
+# One episode is noisier than its batch, so it may exceed `max_sampler_gap` by this factor.
+_EPISODE_GAP_FACTOR = 10
+# Fewer bad episodes do not show that the server is wrong, unless they are most of the batch.
+_MIN_EPISODES_TO_REFUSE = 4
 
-def checked_sampler_gap(
+
+class SamplerCheck(NamedTuple):
+    gap: float
+    outliers: set[int]  # These episodes must not be trained on.
+
+
+def check_sampler(
     sequences: list[TokenSequence], computed: Outputs, settings: Settings, group: Group
-) -> float:
-    """Returns the mean absolute difference over the fresh replies of all ranks."""
-    local = np.zeros(2)
+) -> SamplerCheck:
+    """Returns the mean absolute difference over the fresh replies of all ranks, and the outliers.
+
+    An outlier is an episode whose log-probabilities cannot be the model's. It does not count in
+    the gap, unless most fresh episodes are outliers. Raises SamplerGapError if they are too many.
+    """
+    local = []
     for each in sequences:
-        fresh = _log_ratios(each, computed)[each.per_token("fresh") != 0]
-        local += (np.abs(fresh).sum(), len(fresh))
-    total, tokens = np.sum(group.gather(local), axis=0)
-    gap = float(total / max(tokens, 1))
-    if gap > settings.max_sampler_gap:
+        if len(ratios := _log_ratios(each, computed)):
+            own = np.abs(ratios[each.per_token("fresh") != 0])
+            local.append((each.episode, float(own.sum()), len(own), float(ratios.max())))
+    rows = [row for share in group.gather(local) for row in share]
+    fresh: defaultdict[int, NDArray[np.float64]] = defaultdict(lambda: np.zeros(2))
+    for episode, total, tokens, _ in rows:
+        if tokens:
+            fresh[episode] += (total, tokens)
+
+    def gap_of(episodes: Iterable[int]) -> float:
+        total, tokens = sum((fresh[each] for each in sorted(episodes)), np.zeros(2))
+        return float(total / max(tokens, 1))
+
+    gap, limit = gap_of(fresh), settings.max_sampler_gap
+    bound = limit if gap > limit else _EPISODE_GAP_FACTOR * limit
+    outliers = {each for each in fresh if gap_of([each]) > bound}
+    episodes = len({row[0] for row in rows})
+    enough = max(len(fresh) // 2 + 1, min(_MIN_EPISODES_TO_REFUSE, episodes // 2 + 1))
+    if gap > limit and len(outliers) >= enough:
         raise SamplerGapError(
             f"the sampler's log-probabilities differ from the engine's by {gap:.4g} nats per "
-            f"token, above max_sampler_gap ({settings.max_sampler_gap:g}); check that "
+            f"token, above max_sampler_gap ({limit:g}); check that "
             "the server runs the same base model and adapter, in the same precision and at "
             "temperature 1"
         )
-    return gap
+    outliers |= {episode for episode, _, _, largest in rows if largest > _MAX_LOG_RATIO}
+    sound = fresh.keys() - outliers
+    return SamplerCheck(gap_of(sound) if 2 * len(sound) >= len(fresh) else gap, outliers)
 
 
 def rejected_episodes(

@@ -52,8 +52,8 @@ class Optimizer:
             parameter.grad = gradient.view_as(parameter)
         return norm
 
-    def step(self, learning_rate: float) -> None:
-        self._adam.param_groups[0]["lr"] = learning_rate
+    def step(self, learning_rate: float, weight_decay: float) -> None:
+        self._adam.param_groups[0].update(lr=learning_rate, weight_decay=weight_decay)
         self._adam.step()
         self._network.refresh()
 

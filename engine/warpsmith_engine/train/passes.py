@@ -4,6 +4,7 @@ import sys
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from functools import partial
+from itertools import chain
 from typing import TypeVar
 
 import numpy as np
@@ -36,6 +37,7 @@ class Round:
     sequences: list[TokenSequence]
     # All rounds of the pass have this many outputs on all ranks together. It divides the loss.
     total_outputs: int
+    total_replies: int  # They have this many replies with a token.
 
     def forward(self) -> tuple[torch.Tensor, torch.Tensor]:
         """Returns this rank's hidden states, and their indexes among the round's outputs."""
@@ -44,6 +46,15 @@ class Round:
     def reply_ids(self, rows: torch.Tensor) -> torch.Tensor:
         ids = (each.ids[each.reply_positions()] for each in self.sequences)
         return micro_batches.joined(ids, np.int64)[rows]
+
+    @torch.no_grad()
+    def log_probs(self, hidden: torch.Tensor, rows: torch.Tensor) -> Outputs:
+        """Returns the log-probabilities of all reply tokens. Every rank must call it."""
+        head, ids = self.network.head, self.reply_ids(rows).to(hidden.device).unsqueeze(1)
+        values = torch.empty(len(ids))
+        for chunk in head.chunks(len(ids)):
+            values[chunk] = head.log_softmax(hidden[chunk]).gather(1, ids[chunk])[:, 0]
+        return self.collect(rows, values)
 
     def collect(self, rows: torch.Tensor, values: torch.Tensor) -> Outputs:
         """Joins the values of the ranks that share the sequences. Every rank must call it."""
@@ -121,13 +132,14 @@ class Passes:
     ) -> list[T] | None:
         """Returns None, with the network usable again, if memory ran out on any rank."""
         outputs = sum(micro_batches.output_count(each, role) for batch in batches for each in batch)
-        rounds, counts = zip(*self._group.gather((len(batches), outputs)), strict=True)
-        total = sum(counts) // network.context_ranks
+        replies = sum(int((each.replies["length"] > 0).sum()) for each in chain(*batches))
+        rounds, *counts = zip(*self._group.gather((len(batches), outputs, replies)), strict=True)
+        totals = [sum(each) // network.context_ranks for each in counts]
         self._failed = []
         try:
             with self._group.together():
                 return [
-                    self._run_round(function, Round(network, role, batch, total))
+                    self._run_round(function, Round(network, role, batch, *totals))
                     for batch in [*batches, *[[]] * (max(rounds) - len(batches))]
                 ]
         except OutOfMemoryError as error:
@@ -176,12 +188,7 @@ def _with_outputs(sequences: Iterable[TokenSequence | None], role: Role) -> list
 
 @torch.no_grad()
 def _log_probs(current: Round) -> Outputs:
-    (hidden, rows), head = current.forward(), current.network.head
-    ids = current.reply_ids(rows).to(hidden.device).unsqueeze(1)
-    values = torch.empty(len(ids))
-    for chunk in head.chunks(len(ids)):
-        values[chunk] = head.log_softmax(hidden[chunk]).gather(1, ids[chunk])[:, 0]
-    return current.collect(rows, values)
+    return current.log_probs(*current.forward())
 
 
 @torch.no_grad()

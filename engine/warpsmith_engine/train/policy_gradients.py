@@ -1,4 +1,4 @@
-"""The policy's gradients for one batch, with the PPO or the supervised loss."""
+"""The policy's gradients for one batch, with a policy-gradient loss or the supervised one."""
 
 from collections.abc import Iterable
 from itertools import chain
@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 from warpsmith_engine.train import mismatch
 from warpsmith_engine.train.delivery import Share
 from warpsmith_engine.train.group import Group
-from warpsmith_engine.train.loss import TOTALS, Loss, Tokens
+from warpsmith_engine.train.loss import TOTALS, Loss, Replies, Tokens, reply_rows
 from warpsmith_engine.train.micro_batches import joined
 from warpsmith_engine.train.passes import Outputs, Passes, Round
 from warpsmith_engine.train.protocol import Settings
@@ -26,6 +26,7 @@ class PolicyGradients:
         self._state, self._group, self._passes = state, group, passes
         self._loss, self._settings = loss, settings
         self.sampler_gap = 0.0
+        self._outliers: set[int] = set()
         # A sequence stays on its rank for the whole step, so these hold local sequences.
         self._proximal: Outputs | None = None
         self._reference: Outputs | None = None
@@ -38,6 +39,7 @@ class PolicyGradients:
             self._set_proximal(
                 passes.infer(state.policy, "policy", [*chain(*share)]), chain(*share)
             )
+            share = [self.without_outliers(part) for part in share]
         if self._proximal is not None and settings.rejects_mismatch:
             sequences = passes.fitting(chain(*share))
             rejected = mismatch.rejected_episodes(sequences, self._proximal, settings, self._group)
@@ -47,14 +49,23 @@ class PolicyGradients:
                 self._reference = passes.infer(network, role, [*chain(*share)])
         return share
 
+    def without_outliers(self, sequences: list[TokenSequence]) -> list[TokenSequence]:
+        """Leaves out the episodes that mismatch.check_sampler has found so far."""
+        return [each for each in sequences if each.episode not in self._outliers]
+
     def accumulate(self, minibatch: list[TokenSequence]) -> dict[str, float] | None:
         """Accumulates a minibatch's gradients. Returns its `TOTALS`, or None if it has no token."""
+        minibatch = self.without_outliers(minibatch)
         results = self._passes.run(self._state.policy, "policy", minibatch, self._backward)
         if not results:
             return None
         if self._lacks_proximal():
             computed = {number: values for _, part in results for number, values in part.items()}
             self._set_proximal(computed, minibatch)
+            # Outliers are rare, so repeating this pass costs less than a forward pass in each step.
+            if self._outliers:
+                self._state.optimizers["policy"].zero_grad()
+                return self.accumulate(minibatch)
         totals = sum(self._group.gather(sum(each for each, _ in results)))
         assert isinstance(totals, torch.Tensor)
         return dict(zip(TOTALS, totals.tolist(), strict=True))
@@ -64,9 +75,20 @@ class PolicyGradients:
 
     def _set_proximal(self, computed: Outputs, sequences: Iterable[TokenSequence]) -> None:
         self._proximal = computed
-        self.sampler_gap = mismatch.checked_sampler_gap(
+        self.sampler_gap, self._outliers = mismatch.check_sampler(
             self._passes.fitting(sequences), computed, self._settings, self._group
         )
+
+    def _reply_rows(self, current: Round, hidden: torch.Tensor, rows: torch.Tensor) -> torch.Tensor:
+        """Runs the head once more, because a reply's ratio spans chunks and ranks."""
+        sequences, computed = current.sequences, current.log_probs(hidden, rows)
+        now, proximal = (
+            joined((known[each.number][: len(each.log_probs)] for each in sequences), np.float64)
+            for known in (computed, computed if self._proximal is None else self._proximal)
+        )
+        lengths = joined((each.replies["length"] for each in sequences), np.int64)
+        behaviour = joined((each.log_probs for each in sequences), np.float64)
+        return reply_rows(self._settings, lengths, now, proximal, behaviour)[rows]
 
     def _backward(self, current: Round) -> tuple[torch.Tensor, Outputs]:
         """Accumulates a round's gradients. Returns its loss totals and any new log-probabilities.
@@ -89,6 +111,7 @@ class PolicyGradients:
             else None
             for known in (self._proximal, self._reference)
         )
+        of_replies = self._reply_rows(current, hidden, rows) if settings.loss == "gspo" else None
         totals = torch.zeros(len(TOTALS), dtype=torch.float64)
         log_probs = torch.empty(len(ids))
         hidden_gradient = torch.zeros_like(hidden)
@@ -106,7 +129,10 @@ class PolicyGradients:
                 advantage=advantage[chunk],
                 entropy=entropy,
             )
-            totals += self._loss.backward(settings, current.total_outputs, tokens)
+            replies = None
+            if of_replies is not None:
+                replies = Replies(of_replies[chunk], current.total_replies)
+            totals += self._loss.backward(settings, current.total_outputs, tokens, replies)
             assert states.grad is not None
             hidden_gradient[chunk] = states.grad
             log_probs[chunk] = now.detach()

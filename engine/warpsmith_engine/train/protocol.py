@@ -8,6 +8,8 @@ from pathlib import Path
 
 from warpsmith_engine.train.errors import BadRequestError
 
+# These are in the order of WarpsmithPolicyLoss (learner/loss/loss.h).
+POLICY_LOSSES = ("ppo", "gspo", "cispo")
 _MISMATCH_BOUNDS = ("mismatch_min_ratio", "mismatch_max_ratio", "mismatch_min_token_ratio")
 
 
@@ -209,6 +211,8 @@ class Settings:
     mismatch_min_ratio: float = 0.0
     mismatch_max_ratio: float = 0.0
     mismatch_min_token_ratio: float = 0.0
+    loss: str = "ppo"  # one of POLICY_LOSSES
+    weight_decay: float = 0.0
 
     @property
     def rejects_mismatch(self) -> bool:
@@ -217,7 +221,12 @@ class Settings:
     @staticmethod
     def parse(fields: Fields) -> "Settings":
         given = fields.names()
+        loss = fields.text("loss") if "loss" in given else "ppo"
+        if loss not in POLICY_LOSSES:
+            raise fields.invalid("loss", f"one of {', '.join(POLICY_LOSSES)}")
         return Settings(
+            loss="ppo" if fields.flag("likelihood") else loss,
+            weight_decay=fields.number("weight_decay") if "weight_decay" in given else 0.0,
             likelihood=fields.flag("likelihood"),
             learning_rate=fields.number("learning_rate"),
             critic_learning_rate=fields.number("critic_learning_rate"),

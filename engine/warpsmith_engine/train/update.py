@@ -42,6 +42,7 @@ class Update:
         policy = PolicyGradients(self._state, self._group, self._passes, self._loss, settings)
         accepted = policy.prepare(of_policy)
         metrics |= self._train("policy", settings.learning_rate, accepted, policy.accumulate)
+        accepted = [policy.without_outliers(part) for part in accepted]
         metrics["sampler_gap"] = policy.sampler_gap
         rate = settings.critic_learning_rate
         metrics |= self._train("critic", rate, of_critic, self._accumulate_critic)
@@ -73,7 +74,7 @@ class Update:
                         continue
                     updates.append(totals | {_NORM_NAMES[role]: norm})
                     if rate:
-                        optimizer.step(rate)
+                        optimizer.step(rate, settings.weight_decay)
                         self._state.updates += 1
         finally:
             optimizer.zero_grad()

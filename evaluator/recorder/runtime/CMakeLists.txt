@@ -15,7 +15,8 @@ endfunction()
 recorder_objects(warpsmith_recorder_runtime
   convolutions.cc device_memory.cc device_queries.cc launches.cc line_table.cc lt_matmul.cc matrix_products.cc occupancy.cc
   process_hooks.cc recorded_case.cc source_line.cc streams.cc tensor_maps.cc)
-recorder_objects(warpsmith_recorder_json json_lines.cc ${PROJECT_SOURCE_DIR}/common/wire/json.cc)
+recorder_objects(warpsmith_recorder_json json_lines.cc ${PROJECT_SOURCE_DIR}/common/wire/json.cc
+  ${PROJECT_SOURCE_DIR}/common/wire/json_reader.cc)
 recorder_objects(warpsmith_recorder_launcher entry_binding.cc launcher_main.cc)
 recorder_objects(warpsmith_recorder_support candidate_support.cc)
 set(runtime $<TARGET_OBJECTS:warpsmith_recorder_runtime> $<TARGET_OBJECTS:warpsmith_recorder_json>)

@@ -130,7 +130,7 @@ groups:
       # An operator cordoned a device, or it failed repeatedly. `warpsmith status` shows the reason. Check
       # `warpsmith_clockd_gpu_ecc_errors_total`, Xid messages in `dmesg`, and the worker's `log/oracle-*.log`.
       #
-      # After memory errors or Xid 48, 63, 64, 79, 94 or 95,
+      # After an uncorrectable memory error or a fatal Xid,
       # [reset or replace the GPU](docs/operations.md#replace-a-gpu-node). If the device is healthy, run
       # `warpsmith uncordon WORKER:DEVICE`.
       - alert: WarpsmithDevicesCordoned
@@ -222,6 +222,21 @@ groups:
         labels: {severity: info}
         annotations:
           summary: 'Run {{ $labels.run }} leaves its GPUs idle ({{ $labels.cause }}): {{ $labels.advice }}.'
+
+      # A training run has changed for the worse. `warpsmith status RUN` gives the figures, and
+      # `warpsmith status RUN --step STEP` shows them by suite and by turn. The run keeps training until you pause it.
+      #
+      # | `kind` | What to do |
+      # |---|---|
+      # | `rising_cheats` | Read `warpsmith samples RUN --cheats --conversations`. The reward must rank a cheat below an honest failure. |
+      # | `rising_truncation` | Read `warpsmith samples RUN --cut-off --conversations`. Check the reward's length term, or raise `policy.max_tokens`. |
+      # | `correctness_collapse` | Compare the outcomes before and after that step. Check the reward, or lower `algorithm.learning_rate`. |
+      # | `entropy_collapse` | Lower `algorithm.learning_rate`, or raise `algorithm.entropy` or `algorithm.kl`. |
+      - alert: WarpsmithRunDegrades
+        expr: warpsmith_run_alarm_since_step > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'Run {{ $labels.run }} has had {{ $labels.kind }} since step {{ $value | printf "%.0f" }}.'
 
       # A run's model servers are idle, because finished batches wait for the trainer. This is not a failure.
       # Add training GPUs, or move some from the model servers to the trainer.

@@ -6,11 +6,13 @@
 #include <utility>
 
 #include "common/serving/core/reply_json.h"
+#include "common/wire/json_reader.h"
 #include "policy/agent/core/request_filter.h"
 
 namespace warpsmith {
 namespace {
 
+constexpr size_t kMaxAgentRequestFields = 256;  // Forwarding a field searches all others.
 constexpr size_t kMaxTranscriptBytes = 64 << 10;
 constexpr Dialect kMessagesDialect{"messages", "/messages", ModelApi::kMessages};
 
@@ -65,10 +67,15 @@ const Dialect& DialectForAgent(ModelApi api, const Dialect& listed) {
 
 Result<AgentRequest> ReadAgentRequest(ModelApi api, std::string_view body, bool trains,
                                       bool drops_media) {
-  const Json json = ParseServerJson(body);
+  const Result<Json> parsed = ReadJson(body);
+  if (!parsed) return Fail(ErrorCode::kInvalidInput, "the body " + parsed.error().message);
+  const Json& json = *parsed;
   const char* history = api == ModelApi::kResponses ? "input" : "messages";
   if (!json.is_object() || !json.contains(history) || json[history].empty())
     return Fail(ErrorCode::kInvalidInput, fmt::format("send a JSON object with `{}`", history));
+  if (json.size() > kMaxAgentRequestFields)
+    return Fail(ErrorCode::kInvalidInput,
+                fmt::format("a request may have {} fields", kMaxAgentRequestFields));
   if (CountIn(json, "n") > 1) return Fail(ErrorCode::kInvalidInput, "`n` must be 1");
   if (!TextIn(json, "previous_response_id").empty())
     return Fail(ErrorCode::kInvalidInput, "no response is stored: send the whole conversation");
@@ -79,9 +86,11 @@ Result<AgentRequest> ReadAgentRequest(ModelApi api, std::string_view body, bool 
   ContentFilter filter{.api = api, .drops_media = trains || drops_media};
   RETURN_IF_ERROR(filter.Apply(fields));
   if (trains) RETURN_IF_ERROR(AllowOnlyFreeDecoding(fields));
-  AgentRequest request{.fields = JsonLine(fields),
-                       .streams = json.value("stream", Json()) == true,
-                       .has_media = filter.has_media};
+  AgentRequest request{
+      .fields = JsonLine(fields),
+      .streams = json.value("stream", Json()) == true,
+      .asks_for_usage = ObjectIn(json, "stream_options").value("include_usage", Json()) == true,
+      .has_media = filter.has_media};
   for (const char* limit : {"max_tokens", "max_completion_tokens", "max_output_tokens"})
     request.max_tokens = std::max(request.max_tokens, CountIn(json, limit));
   ReadTranscript(fields, json[history], request);

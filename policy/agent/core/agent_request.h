@@ -14,6 +14,7 @@ namespace warpsmith {
 struct AgentRequest {
   std::string fields;  // This is ModelRequest::agent_fields.
   bool streams = false;
+  bool asks_for_usage = false;  // of its stream
   bool has_media = false;
   int64_t max_tokens = 0;  // It is 0 if the agent sets no limit.
   // These are for the transcript, and may be cut. `news` has the messages after the last reply.

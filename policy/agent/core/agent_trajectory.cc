@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/model/episodes/agent_steps.h"
+#include "common/model/runs/set_aside.h"
 
 namespace warpsmith {
 
@@ -22,13 +23,10 @@ void AgentTrajectory::Add(const Step& step) {
   if (!tokens_.Expand(*generation)) context_ids_ = 0;
 }
 
-void AgentTrajectory::Spend(const Spending& spent) {
-  unrecorded_.tokens += spent.tokens;
-  unrecorded_.cost += spent.cost;
-}
+void AgentTrajectory::CountSetAside(const SetAsideItems& items) { AddSetAside(items, set_aside_); }
 
 Generation AgentTrajectory::ModelCall(Generation sampled) {
-  sampled.spent = std::exchange(unrecorded_, {});
+  sampled.set_aside = std::exchange(set_aside_, {});
   texts_.Compress(sampled);
   tokens_.Compress(sampled);
   Count(sampled);
@@ -39,7 +37,7 @@ Generation AgentTrajectory::Action(NextMove next, PolicyVersion version) {
   Generation action = AgentAction(std::move(next));
   action.prompt_shared = context_ids_;
   action.versions = {{0, std::max(version, version_.value_or(version))}};
-  action.spent = std::exchange(unrecorded_, {});
+  action.set_aside = std::exchange(set_aside_, {});
   return action;
 }
 

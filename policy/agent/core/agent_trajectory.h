@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "common/model/episodes/token_context.h"
 #include "policy/agent/core/attempt_log.h"
@@ -17,8 +18,8 @@ class AgentTrajectory {
   // Takes a step that this object has not made: a tool's result, or any step before a resume.
   void Add(const Step& step);
 
-  // Counts what a model call has spent, even if it yields no step. The next step carries it.
-  void Spend(const Spending& spent);
+  // Counts replies that yield no step. The next step carries them.
+  void CountSetAside(const SetAsideItems& items);
   // `sampled` has its whole prompt, which this stores as a delta.
   [[nodiscard]] Generation ModelCall(Generation sampled);
   // `version` is the oldest that the step may have.
@@ -41,7 +42,7 @@ class AgentTrajectory {
   uint32_t context_ids_ = 0;  // This is the length of the last prompt and its reply.
   int64_t model_calls_ = 0;
   std::optional<PolicyVersion> version_;
-  Spending unrecorded_;
+  std::vector<SetAsideItems> set_aside_;
 };
 
 }  // namespace warpsmith

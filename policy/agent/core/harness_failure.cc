@@ -9,18 +9,12 @@
 #include "policy/agent/core/harness_failure.h"
 
 #include <algorithm>
-#include <initializer_list>
 
 #include "common/model/episodes/reply_time.h"
+#include "common/serving/core/refusal.h"
 
 namespace warpsmith {
 namespace {
-
-bool Mentions(std::string_view message, std::initializer_list<std::string_view> phrases) {
-  return std::ranges::any_of(phrases, [&](std::string_view phrase) {
-    return message.find(phrase) != std::string_view::npos;
-  });
-}
 
 std::string_view CauseOfFailure(CallFailure failure) {
   switch (failure) {
@@ -29,6 +23,7 @@ std::string_view CauseOfFailure(CallFailure failure) {
     case CallFailure::kContextLength: return "full context";
     case CallFailure::kReplyLimit: return "token limit of a reply";
     case CallFailure::kRejectedRequest: return "request that the model's server rejected";
+    case CallFailure::kRefusal: return "refusal by the model's provider";
     case CallFailure::kNone: break;
   }
   return "";
@@ -37,13 +32,17 @@ std::string_view CauseOfFailure(CallFailure failure) {
 }  // namespace
 
 CallFailure ClassifyCallFailure(int status, std::string_view message) {
-  if (status == 429 || Mentions(message, {"rate_limit"})) return CallFailure::kRateLimit;
-  // These phrases are those of OpenAI, Anthropic, Gemini, vLLM, SGLang and llama.cpp.
-  if (Mentions(message, {"context_length_exceeded", "context length", "context window",
-                         "prompt is too long", "context size", "maximum model length",
-                         "exceeds the maximum number of tokens", "exceed context limit"}))
-    return CallFailure::kContextLength;
+  if (status == 429 || message.find("rate_limit") != std::string_view::npos)
+    return CallFailure::kRateLimit;
+  if (IsContextOverflow(message)) return CallFailure::kContextLength;
+  if (IsContentRefusal(message)) return CallFailure::kRefusal;
   return status / 100 == 4 ? CallFailure::kRejectedRequest : CallFailure::kServerError;
+}
+
+CallFailure CallFailureOf(const ModelReply& reply) {
+  if (reply.fault == SetAsideReason::kRefusedReply) return CallFailure::kRefusal;
+  if (reply.fault == SetAsideReason::kContextOverflow) return CallFailure::kContextLength;
+  return reply.stop == GenerationStop::kLength ? CallFailure::kReplyLimit : CallFailure::kNone;
 }
 
 HarnessFailures::HarnessFailures(Duration time_limit)

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "common/base/clock.h"
+#include "common/serving/core/dialect.h"
 
 namespace warpsmith {
 
@@ -17,11 +18,14 @@ enum class CallFailure : uint8_t {
   kServerError,
   kContextLength,
   kReplyLimit,
-  kRejectedRequest
+  kRejectedRequest,
+  kRefusal
 };
 
 // `status` is 0 if there was no response. `message` is the server's error.
 [[nodiscard]] CallFailure ClassifyCallFailure(int status, std::string_view message);
+// Returns kNone unless the reply was cut off or refused.
+[[nodiscard]] CallFailure CallFailureOf(const ModelReply& reply);
 
 class HarnessFailures {
  public:

@@ -29,5 +29,16 @@ TEST(HarnessFailures, OnlyAFailureWithoutALaterReplyIsTheCause) {
   EXPECT_EQ(failures.Cause(Ending::kOther, true), "failure of the evaluator");
 }
 
+TEST(HarnessFailures, ARefusalOrAFullContextOfAnthropicCutsTheEpisodeShort) {
+  for (const auto& [reason, cause] :
+       {std::pair{"refusal", "refusal by the model's provider"},
+        std::pair{"model_context_window_exceeded", "full context"}, std::pair{"end_turn", ""}}) {
+    const std::string body = R"({"content": [], "stop_reason": ")" + std::string(reason) + R"("})";
+    HarnessFailures failures(minutes(30));
+    failures.CallEnded(CallFailureOf(ReadReply(body, ModelApi::kMessages).value()));
+    EXPECT_EQ(failures.Cause(HarnessFailures::Ending::kExited, false), cause);
+  }
+}
+
 }  // namespace
 }  // namespace warpsmith

@@ -101,20 +101,17 @@ def _messages_events(request, step, tokens, number):
     yield {"type": "message_stop"}
 
 
-def _chat_completion(step, tokens, number):
+def _chat_events(request, step, tokens, number):
     text = f"file {step[1]}" if step and step[0] == "image" else step or _FINISH
     function = {"name": "bash", "arguments": json.dumps({"command": text})}
-    call = {"id": f"call_{number}", "type": "function", "function": function}
+    call = {"index": 0, "id": f"call_{number}", "type": "function", "function": function}
     message = {"role": "assistant", "content": "Next.", "tool_calls": [call]}
     usage = {"prompt_tokens": tokens, "completion_tokens": 10, "total_tokens": tokens + 10}
     usage["prompt_tokens_details"] = {"cached_tokens": int(CACHED_SHARE * tokens)}
-    choice = {"index": 0, "message": message, "finish_reason": "tool_calls"}
-    return {
-        "id": f"chat_{number}",
-        "object": "chat.completion",
-        "choices": [choice],
-        "usage": usage,
-    }
+    chunk = {"id": f"chat_{number}", "object": "chat.completion.chunk"}
+    yield chunk | {"choices": [{"index": 0, "delta": message, "finish_reason": "tool_calls"}]}
+    if request.get("stream_options", {}).get("include_usage"):
+        yield chunk | {"choices": [], "usage": usage}
 
 
 class Provider(http.server.ThreadingHTTPServer):
@@ -184,14 +181,15 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         return self.reply(request, step, tokens, len(model.requests))
 
     def reply(self, request, step, tokens, number):
-        if "chat" in self.path:
-            return self.send(200, _chat_completion(step, tokens, number))
         if not request["stream"]:
             return self.refuse(400, "Streaming is required for requests that may take long.")
         self.send_response(200)
         self.send_header("Content-Type", "text/event-stream; charset=utf-8")
         self.end_headers()
         events = _messages_events if "messages" in self.path else _responses_events
-        for event in events(request, step, tokens, number):
-            self.wfile.write(f"event: {event['type']}\ndata: {json.dumps(event)}\n\n".encode())
+        for event in (_chat_events if "chat" in self.path else events)(
+            request, step, tokens, number
+        ):
+            name = f"event: {event['type']}\n" if "type" in event else ""
+            self.wfile.write(f"{name}data: {json.dumps(event)}\n\n".encode())
         return None

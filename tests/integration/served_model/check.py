@@ -160,7 +160,7 @@ def test_dying(folder, server):
 
 def test_failing(folder):
     """A server's failure is never a reward, and the run fails with the server's message."""
-    for model, said, rewarded in (("broken", "3 turns in a row: HTTP 500: by the script", 0),
+    for model, said, rewarded in (("broken", "broken replies (mine/scaled_tanh); the first: HTTP 500: by the script", 0),
                                   ("unpaid", "HTTP 402: by the script", 1), ("spent", "HTTP 429", 0)):
         told = warpsmith(folder, "run", run_file(folder, f"kind: llm, model: {model}", 32), expect=1)
         assert "failed" in told and said in told, told

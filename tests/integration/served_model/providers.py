@@ -10,6 +10,7 @@ from __future__ import annotations
 import itertools
 import json
 import re
+from collections.abc import Iterator
 from typing import Any
 
 Json = dict[str, Any]
@@ -43,10 +44,31 @@ class Provider:
             if request["path"] != self.path:
                 raise Rejected(404, {"error": {"message": f"Invalid URL ({request['path']})"}})
             self.check_fields(body)
-            return "json", self.respond(body)
+            response = self.respond(body)
+            return ("events", list(self.events(response))) if body["stream"] else ("json", response)
         except Rejected as rejected:
-            self.rejections.append(rejected)
+            # A worker finds out by itself that a provider lacks this field.
+            if "stream_options" not in json.dumps(rejected.body):
+                self.rejections.append(rejected)
             return "error", rejected.status, rejected.body
+
+    def events(self, response: Json) -> Iterator[Json | str]:
+        """Streams each member of the message in a chunk, and each call's arguments in two."""
+        [choice] = response["choices"]
+        message = dict(choice["message"])
+        calls = message.pop("tool_calls", None) or []
+        deltas = [{name: value} for name, value in message.items()]
+        for call in calls:
+            arguments = call["function"]["arguments"]
+            start = call | {"function": call["function"] | {"arguments": arguments[:9]}}
+            deltas += [
+                {"tool_calls": [one]} for one in (start, {"function": {"arguments": arguments[9:]}})
+            ]
+        for delta in deltas:
+            yield {"model": response["model"], "choices": [{"index": 0, "delta": delta}]}
+        ending = {"index": 0, "delta": {}, "finish_reason": choice["finish_reason"]}
+        yield {"choices": [ending], "usage": response["usage"]}
+        yield "[DONE]"
 
     def error(self, message: str, status: int = 400) -> Rejected:
         return Rejected(status, {"error": {"message": message, "type": "invalid_request_error"}})
@@ -161,7 +183,7 @@ class Mistral(Provider):
 
     def call(self, tool: str) -> Json:
         function = {"name": tool, "arguments": self.arguments}
-        return {"id": f"Ab{next(self._ids):07}", "function": function, "index": 0}
+        return {"id": f"Ab{next(self._ids):07}", "type": "function", "function": function}
 
     def calling(self, tool: str) -> Json:
         return {**super().calling(tool), "content": [self._thinking(f"I should {tool}.")]}
@@ -227,6 +249,11 @@ class Responses(Provider):
             "output": output,
             "usage": {"input_tokens": 10, "output_tokens": 5, "total_tokens": 15},
         }
+
+    def events(self, response: Json) -> Iterator[Json | str]:
+        for item in response["output"]:
+            yield {"type": "response.output_item.done", "item": item}
+        yield {"type": "response.completed", "response": response}
 
     def _item(self, number: int, calls: int) -> Json:
         if calls < len(TOOLS):

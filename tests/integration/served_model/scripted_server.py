@@ -37,6 +37,7 @@ class ScriptedServer(http.server.ThreadingHTTPServer):
     ("slow", seconds, text)   a reply after a while
     ("held", gate, act)       this act, once the event or barrier `gate` opens
     ("huge", bytes)           a reply of so many bytes
+    ("events", iterable)      a stream of these server-sent events
 
     The script does not see the probes of `warpsmith score`. They get the log-probability `weights`, or a 404 if that is None.
     """
@@ -123,6 +124,14 @@ class Handler(http.server.BaseHTTPRequestHandler):
             time.sleep(rest[0])
             return self.answer(200, json.dumps(reply(rest[1])).encode())
         self.close_connection = True
+        if kind == "events":
+            self.send_response(200)
+            self.send_header("Content-Type", "text/event-stream")
+            self.send_header("Connection", "close")
+            self.end_headers()
+            for event in rest[0]:
+                self.wfile.write(f"data: {event if isinstance(event, str) else json.dumps(event)}\n\n".encode())
+            return None
         if kind == "half":
             body = json.dumps(reply(rest[0])).encode()
             return self.answer(200, body[:len(body) // 2], length=len(body))

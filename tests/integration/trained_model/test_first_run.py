@@ -35,9 +35,13 @@ def test_a_run_needs_no_suite_and_counts_what_it_skips(cluster):
     bad = ["{cut", chat("y", reasoning_content="The template drops this."), chat("~" * 5000)]
     summary = cluster.call("run", run_file(cluster, [*4 * [chat("y")], *bad], "retemplated"))
     run = newest_run(cluster)
-    skipped = "skipped rows: 2 malformed, 2 not fitting the chat template, 2 too long"
-    assert skipped in summary
-    assert skipped in cluster.call("status")
+    skipped = [
+        "2 malformed rows",
+        "2 rows that the chat template rejects",
+        "2 rows beyond the context",
+    ]
+    assert all(f"set aside: {each}; the first: " in summary for each in skipped)
+    assert f"set aside: {', '.join(skipped)}" in cluster.call("status")
     assert f"loss {cluster.client.run(run)['supervised']['loss']:.3f}" in summary
     assert f"warpsmith export {run}" in summary
 

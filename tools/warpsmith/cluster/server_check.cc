@@ -12,6 +12,8 @@
 #include "common/serving/core/weights_name.h"
 #include "common/serving/http_call.h"
 #include "policy/agent/agent_command.h"
+#include "policy/llm/free_sampling_check.h"
+#include "policy/llm/response_reader.h"
 #include "puller/update_check.h"
 #include "tools/warpsmith/cluster/embedded_server.h"
 #include "tools/warpsmith/cluster/reference_engine.h"
@@ -67,6 +69,7 @@ class ReplicaCheck {
     if (const Status trainable = CheckTrainable(model_); !trainable)
       return Lacks("training", trainable.error().message);
     if (!CheckTokenIds(*reply)) return;
+    if (model_.training.server != "embedded") CheckDecodingWithTools();
     Result<ReferenceEngine>& engine = lazy_engine.Get();
     if (!engine) return Lacks("engine", engine.error().message);
     CheckChatTemplate(*engine, *reply);
@@ -112,6 +115,13 @@ class ReplicaCheck {
     ASSIGN_OR_RETURN(
         const HttpResponse reply,
         CallHttp(server, path, WriteRequest(*model_.dialect, request), model_.timeout));
+    if (KindOfStatus(reply.status) == TryEnd::Kind::kReplied && AsksForStream(request)) {
+      ResponseReader reader({.dialect = model_.dialect, .key = server.key});
+      (void)reader.Append(reply.body, true);
+      TryResult result = reader.End(ResponseReader::TransferEnd::kWhole, reply.status, "", {});
+      if (result.reply) return *std::move(result.reply);
+      return Fail(ErrorCode::kCorrupt, result.why);
+    }
     if (KindOfStatus(reply.status) == TryEnd::Kind::kReplied)
       return ReadReply(reply.body, model_.dialect->api);
     std::string why = DescribeRefusal(reply, server.key);
@@ -147,6 +157,13 @@ class ReplicaCheck {
     ModelRequest request = Probe(0);
     request.tools = {&kTools.front()};
     if (const auto reply = Sample(request); !reply) Note("tools", reply.error().message);
+  }
+
+  void CheckDecodingWithTools() {
+    const Status free = CheckFreeSampling(model_, [&](const auto& path, const auto& body) {
+      return CallServer(replica_.server, path, body);
+    });
+    if (!free) Note("tools", free.error().message);
   }
 
   // An external trainer's checkpoints are not loaded here, because workers may be sampling.

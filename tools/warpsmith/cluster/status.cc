@@ -1,8 +1,15 @@
 // warpsmith status: the cluster, one run, or one job.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <ranges>
+
 #include "common/client/client.h"
 #include "common/client/json.h"
+#include "common/wire/json.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/terminal/progress.h"
+#include "tools/warpsmith/terminal/rollout_text.h"
 #include "tools/warpsmith/terminal/show.h"
 
 namespace warpsmith {
@@ -13,8 +20,9 @@ constexpr size_t kMostHeadlines = 20;
 
 // Returns nothing if the run has no confirmed kernel or the query fails.
 std::optional<Headline> FetchHeadline(Client& client, const RunStatus& run) {
-  if (!HasEnded(run.state) || run.best_speedup <= 0) return std::nullopt;
-  const auto best = client.Ask<BestTable>(GetBest{run.run}, std::chrono::seconds(3));
+  const auto request = HeadlineRequest(run);
+  if (!request) return std::nullopt;
+  const auto best = client.Ask<BestTable>(*request, std::chrono::seconds(3));
   return best ? HeadlineOf(*best) : std::nullopt;
 }
 
@@ -24,9 +32,24 @@ std::map<RunId, Headline> FetchHeadlines(Client& client, const ClusterStatus& cl
   std::map<RunId, Headline> headlines;
   for (auto run = cluster.runs.rbegin(); run != cluster.runs.rend(); ++run) {
     if (headlines.size() == kMostHeadlines || std::chrono::steady_clock::now() > deadline) break;
+    if (run->best_is_confirmed) continue;  // The status has all that the table shows.
     if (auto headline = FetchHeadline(client, *run)) headlines[run->run] = std::move(*headline);
   }
   return headlines;
+}
+
+Result<int> ShowStep(Client& client, RunId run, uint64_t step, bool json) {
+  ASSIGN_OR_RETURN(const auto history, client.Ask<History>(GetHistory{.run = run, .count = 1}));
+  // A run that went back to older weights has reported some steps twice.
+  const auto newest_first = std::views::reverse(history.steps);
+  const auto report = std::ranges::find(newest_first, step, &StepReport::step);
+  if (report == newest_first.end())
+    return Fail(ErrorCode::kNotFound,
+                fmt::format("no checkpoint of run {} holds a step {}", run.value(), step));
+  if (json) return PrintResult(JsonLine(ToJson(*report)) + "\n");
+  if (!report->rollouts)
+    return PrintResult(fmt::format("step {} has no figures of its rollouts\n", step));
+  return PrintResult(StepRolloutsText(*report->rollouts));
 }
 
 }  // namespace
@@ -37,6 +60,8 @@ Result<int> RunStatusCommand(const StatusOptions& options) {
     ASSIGN_OR_RETURN(const auto job, client.Ask<JobStatus>(GetJob{JobId(*options.job)}));
     return PrintResult(options.json ? StatusJson(job) + "\n" : ShowJob(job));
   }
+  if (options.run && options.step)
+    return ShowStep(client, RunId(*options.run), *options.step, options.json);
   if (options.run) {
     ASSIGN_OR_RETURN(const auto run, client.Ask<RunStatus>(GetRun{RunId(*options.run)}));
     return PrintResult(options.json ? StatusJson(run) + "\n"

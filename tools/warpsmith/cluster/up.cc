@@ -26,6 +26,7 @@
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/process/programs.h"
 #include "tools/warpsmith/process/waiting.h"
+#include "tools/warpsmith/tasks/overlong_prompts.h"
 #include "tools/warpsmith/tasks/shipped_files.h"
 
 namespace warpsmith {
@@ -144,10 +145,12 @@ class House {
 
   // Workers and the learner inherit these variables. No other thread runs yet.
   Status FindModels() {
-    if (options_.models.empty()) return {};
+    if (options_.models.empty()) return WriteFileAtomically(directory_ / kModelListPathFile, "");
     ASSIGN_OR_RETURN(puller_program_, OwnProgram("warpsmith-puller"));
     ASSIGN_OR_RETURN(model_sockets_, SocketFolder::Make("warpsmith-models"));
     const std::string list = OwnOrShippedFile(options_.models);
+    RETURN_IF_ERROR(
+        WriteFileAtomically(directory_ / kModelListPathFile, fs::absolute(list).string()));
     ::setenv("WARPSMITH_MODELS", list.c_str(), 1);
     ::setenv(kModelSocketsVariable, model_sockets_.path().c_str(), 1);
     ::setenv(kDeviceLocksVariable, model_sockets_.path().c_str(), 0);

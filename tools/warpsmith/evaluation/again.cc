@@ -8,6 +8,7 @@
 #include "common/base/parse.h"
 #include "common/client/client.h"
 #include "common/client/json.h"
+#include "common/client/paging.h"
 #include "common/model/devices/device_kind.h"
 #include "common/model/outcomes/outcome.h"
 #include "common/runtime/files.h"
@@ -28,12 +29,12 @@ namespace {
 Result<int> ListEvaluations(const RecordName& name, bool json) {
   const auto run = ParseWhole<uint64_t>(name.record);
   ASSIGN_OR_RETURN(auto client, Client::Connect(name.coordinator));
-  ASSIGN_OR_RETURN(const auto history,
-                   client.Ask<History>(GetHistory{RunId(*run)}, std::chrono::seconds(60)));
   if (json) {
-    RETURN_IF_ERROR(WriteStdout(StatusJson(history.status) + "\n"));
+    ASSIGN_OR_RETURN(const auto status, client.Ask<RunStatus>(GetRun{RunId(*run)}));
+    RETURN_IF_ERROR(WriteStdout(StatusJson(status) + "\n"));
     return 0;
   }
+  ASSIGN_OR_RETURN(const auto history, FetchHistory(client, RunId(*run), std::chrono::seconds(60)));
   RETURN_IF_ERROR(WriteStdout(ExplainRun(history.status)));
   struct Ending {
     size_t count = 0, newest = 0;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <limits>
 #include <utility>
 
 #include "common/base/utf8.h"
@@ -15,7 +16,7 @@
 #include "common/serving/core/reply_json.h"
 #include "common/suite/solution_json.h"
 #include "common/suite/text_file.h"
-#include "common/wire/json.h"
+#include "common/wire/json_reader.h"
 #include "tools/warpsmith/evaluation/answer_names.h"
 
 namespace warpsmith {
@@ -24,7 +25,28 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr size_t kMaxFileBytes = 16 << 20;  // a longer text is no candidate anyway
+constexpr size_t kMaxAnswerLineBytes = 64 << 20;
 constexpr auto kStuck = std::chrono::seconds(1);
+
+// Reads a line as std::getline does, but stops inside one that exceeds kMaxAnswerLineBytes.
+bool GetAnswerLine(std::istream& lines, std::string& line) {
+  line.clear();
+  char part[16 << 10];
+  while (line.size() <= kMaxAnswerLineBytes) {
+    lines.getline(part, sizeof part);
+    const auto count = static_cast<size_t>(lines.gcount());
+    if (count == 0) return !line.empty();
+    line.append(part, lines.good() ? count - 1 : count);  // The count includes a line feed.
+    if (lines.eof()) break;
+    if (!lines.good())
+      lines.clear();
+    else if (line.size() <= kMaxAnswerLineBytes)
+      break;
+    else
+      lines.unget();  // The caller skips to this line feed.
+  }
+  return true;
+}
 
 // Quotes the line from the place at which the parser stops.
 std::string DescribeInvalidJson(const std::string& line) {
@@ -40,7 +62,7 @@ std::string DescribeInvalidJson(const std::string& line) {
   } catch (const Json::exception& error) {
     return fmt::format("not valid JSON: {}", error.what());
   }
-  return "the JSON nests too deeply";
+  return "not valid JSON";
 }
 
 bool IsCandidateFile(const fs::path& path) {
@@ -65,8 +87,17 @@ std::optional<BulkItem> BulkInput::Next() {
   while (true) {
     if (lines_ != nullptr) {
       std::string line;
-      while (std::getline(*lines_, line)) {
-        if (++line_ == 1) line = std::string(WithoutByteOrderMark(line));
+      if (std::exchange(inside_line_, false))
+        lines_->ignore(std::numeric_limits<std::streamsize>::max(), '\n');
+      while (GetAnswerLine(*lines_, line)) {
+        ++line_;
+        inside_line_ = line.size() > kMaxAnswerLineBytes;
+        if (inside_line_)
+          return BulkItem{
+              .index = next_++,
+              .source = fmt::format("{}:{}", name_, line_),
+              .problem = fmt::format("the line is longer than {} MiB", kMaxAnswerLineBytes >> 20)};
+        if (line_ == 1) line = std::string(WithoutByteOrderMark(line));
         if (line.find_first_not_of(" \t\r") != std::string::npos) return ReadLine(line);
       }
       lines_ = nullptr;
@@ -115,7 +146,14 @@ bool BulkInput::Open(const std::string& path) {
 
 BulkItem BulkInput::ReadLine(const std::string& line) {
   BulkItem item{.index = next_++, .source = fmt::format("{}:{}", name_, line_)};
-  const Json json = ParseServerJson(line);
+  const Result<Json> parsed = ReadJson(line);
+  if (!parsed) {
+    item.problem = parsed.error().code == ErrorCode::kCorrupt
+                       ? DescribeInvalidJson(line)
+                       : "the line " + parsed.error().message;
+    return item;
+  }
+  const Json& json = *parsed;
   const auto text = [&](const char* name) { return Member(json, name, Json::value_t::string); };
   const Json* level = Member(json, "level", Json::value_t::number_unsigned);
   const Json* number = Member(json, "problem_id", Json::value_t::number_unsigned);
@@ -124,9 +162,7 @@ BulkItem BulkInput::ReadLine(const std::string& line) {
   else if (level != nullptr && number != nullptr)
     item.tasks = KernelBenchNames(level->get<uint64_t>(), number->get<uint64_t>());
   const Json *candidate = text("candidate"), *reply = text("reply");
-  if (json.is_discarded())
-    item.problem = DescribeInvalidJson(line);
-  else if (item.tasks.empty() || (candidate == nullptr && reply == nullptr))
+  if (item.tasks.empty() || (candidate == nullptr && reply == nullptr))
     item.problem =
         R"(not a line like {"task": "softmax_rows", "candidate": "..."}, or with "reply")";
   else if (candidate != nullptr)

@@ -67,6 +67,7 @@ class BulkInput {
   std::istream* lines_ = nullptr;  // being read
   std::string name_;               // of it
   uint64_t line_ = 0;
+  bool inside_line_ = false;  // The rest of a line that is too long is still unread.
   uint64_t next_ = 0;
 };
 

@@ -86,12 +86,22 @@ std::vector<ScoredKernel> KernelsOfJournal(const std::filesystem::path& path) {
 }  // namespace
 
 Result<JudgedCandidate> BestKernelOfRun(Client& client, RunId run, const std::string& task) {
-  ASSIGN_OR_RETURN(const BestTable best, FetchBestTable(client, run, kKernelPageLimit));
   std::set<TaskId> solved;
-  for (const BestRow& row : best.rows)
-    if (!row.candidate.empty()) solved.insert(row.task);
+  const auto note_solved = [&](const BestTable& page) {
+    for (const BestRow& row : page.rows)
+      if (!row.candidate.empty()) solved.insert(row.task);
+  };
+  // Only a name that is not a whole id needs the other tasks.
+  if (!task.empty())
+    RETURN_IF_ERROR(
+        ForEachBestPage(client, {.run = run, .task = TaskId(task)}, kKernelPageLimit, note_solved));
+  if (solved.empty())
+    RETURN_IF_ERROR(ForEachBestPage(client, {.run = run}, kKernelPageLimit, note_solved));
   ASSIGN_OR_RETURN(const TaskId id, TaskNamed(solved, task));
-  const BestRow& row = *std::ranges::find(best.rows, id, &BestRow::task);
+  ASSIGN_OR_RETURN(const auto best,
+                   client.Ask<BestTable>(GetBest{.run = run, .task = id}, kKernelPageLimit));
+  if (best.rows.empty()) return Fail(ErrorCode::kNotFound, "there is no correct kernel");
+  const BestRow& row = best.rows.front();
   ASSIGN_OR_RETURN(auto judged, client.Ask<JudgedCandidate>(GetEvaluation{run, row.number}));
   if (row.confirmation && IsRewarded(row.confirmation->outcome))
     judged.evaluation = *row.confirmation;

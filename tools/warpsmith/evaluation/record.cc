@@ -4,14 +4,17 @@
 #include "common/client/client.h"
 #include "common/runtime/files.h"
 #include "common/wire/from_json.h"
+#include "common/wire/json_reader.h"
 
 namespace warpsmith {
 
 Result<JudgedCandidate> ReadEvaluation(const std::string& text) {
-  Json json = ParseJson(text);
-  if (!json.is_object() || !json.contains("outcome"))
+  Result<Json> parsed = ReadJson(text);
+  if (!parsed || !parsed->contains("outcome"))
     return Fail(ErrorCode::kInvalidInput,
-                "not the record of one evaluation: `warpsmith eval --json` writes a line for each");
+                "not the record of one evaluation: `warpsmith eval --json` writes a line for each" +
+                    (parsed ? "" : ". This text " + parsed.error().message));
+  Json& json = *parsed;
   if (json["outcome"].is_string()) {  // Releases up to 0.7 could save a record in this form.
     if (!json.contains("outcome_details"))
       return Fail(ErrorCode::kInvalidInput,

@@ -76,7 +76,7 @@ void AddScore(CLI::App* app, Invocation* action) {
       "warpsmith score KernelBench --level 1 --url http://localhost:8000 --samples 4\n  warpsmith "
       "score KernelBench --answers KernelBench/runs/mine\n\nThe command executes the problems' "
       "Python code. Repeat it to resume. See docs/scoring.md.",
-      "0 every answer to a usable problem has a verdict; 2 bad input, or nothing to score;\n3 "
+      "0 every usable answer has a verdict; 2 bad input, or nothing to score;\n3 "
       "missing dependency; 4 a server failed, or a verdict is missing; 5 out of disk or memory;\n6 "
       "a file in --out is damaged; 70 internal error; 130 interrupted.",
       RunScore);

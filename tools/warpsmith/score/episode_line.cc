@@ -4,6 +4,7 @@
 
 #include "common/model/episodes/agent_steps.h"
 #include "common/model/episodes/token_context.h"
+#include "common/model/runs/set_aside.h"
 #include "common/serving/core/reply_json.h"
 
 namespace warpsmith {
@@ -33,6 +34,7 @@ Result<Json> FetchEpisode(Client& client, const TrajectoryId& id, bool has_agent
   Json turns = Json::array(), turn = Json::object(), transcript = Json::array();
   Spending spent;
   int64_t shortened_prompts = 0;
+  std::vector<SetAsideItems> set_aside;
   PromptTexts texts;
   for (uint32_t first = 0;;) {
     ASSIGN_OR_RETURN(const auto page, client.Ask<StepsPage>(AskSteps{id, first}, kStepsPageLimit));
@@ -43,6 +45,7 @@ Result<Json> FetchEpisode(Client& client, const TrajectoryId& id, bool has_agent
       if (const auto* generation = std::get_if<Generation>(&step)) {
         spent.tokens += generation->spent.tokens;
         spent.cost += generation->spent.cost;
+        for (const SetAsideItems& items : generation->set_aside) AddSetAside(items, set_aside);
         if (generation->prompt_shortened) ++shortened_prompts;
         const auto* candidate = std::get_if<Candidate>(&generation->next);
         if (candidate == nullptr || generation->stop == GenerationStop::kInterrupted) continue;
@@ -61,6 +64,7 @@ Result<Json> FetchEpisode(Client& client, const TrajectoryId& id, bool has_agent
   if (!turn.empty()) turns.push_back(std::move(turn));
   Json line{{"spent", ToJson(spent)}, {"turns", std::move(turns)}};
   if (shortened_prompts > 0) line["shortened_prompts"] = shortened_prompts;
+  if (!set_aside.empty()) line["set_aside"] = ToJson(set_aside);
   if (has_agent) line["transcript"] = std::move(transcript);
   return line;
 }

@@ -9,6 +9,7 @@
 #include <set>
 #include <utility>
 
+#include "common/model/messages/job_keys.h"
 #include "common/model/outcomes/outcome.h"
 #include "common/runtime/sha256.h"
 #include "common/serving/core/reply_json.h"
@@ -71,23 +72,24 @@ class EvaluationPass {
                  "minute per problem; --against eager skips that.\n",
                  fmt::join(job_.baselines, " and "));
     Status waited;
-    Bulk bulk(*client, std::move(tasks_),
-              {.like = job_,
-               .device = sheet_.device,
-               .list = kCandidatesPerJob,
-               .key_prefix = fmt::format("score{}:{}", kEvaluationRules, sheet_.name)},
-              {.notice = [&](const std::string& line) { waiting_ = line; },
-               .stopped =
-                   [&](Duration) {
-                     PollCluster(*client, cluster.is_private());
-                     ShowProgress();
-                     waited = cluster.Wait(kJobPoll);
-                     return !waited;
-                   },
-               .take =
-                   [&](const BulkItem& item, const Result<Evaluation>& evaluation) {
-                     return Take(item, evaluation, journal);
-                   }});
+    Bulk bulk(
+        *client, std::move(tasks_),
+        {.like = job_,
+         .device = sheet_.device,
+         .list = kCandidatesPerJob,
+         .key_prefix = fmt::format("{}{}:{}", kScoreKeyPrefix, kEvaluationRules, sheet_.name)},
+        {.notice = [&](const std::string& line) { waiting_ = line; },
+         .stopped =
+             [&](Duration) {
+               PollCluster(*client, cluster.is_private());
+               ShowProgress();
+               waited = cluster.Wait(kJobPoll);
+               return !waited;
+             },
+         .take =
+             [&](const BulkItem& item, const Result<Evaluation>& evaluation) {
+               return Take(item, evaluation, journal);
+             }});
     const Result<int> status = bulk.Run(BulkInput(std::move(items_)));
     display_.End();
     if (!waited) return tl::unexpected(waited.error());

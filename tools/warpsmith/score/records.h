@@ -59,6 +59,7 @@ struct ScoreProblem {
   std::optional<Task> task = {};    // A file has none until it is imported.
   std::string unusable = {};        // This is the reason, or empty.
   std::vector<ScoreAnswer> answers = {};
+  SetAsideReason unusable_kind = SetAsideReason::kBadTask;
 
   [[nodiscard]] bool usable() const { return task && unusable.empty(); }
   // Returns the names by which an answer or --problems refers to the problem.
@@ -85,6 +86,9 @@ struct ScoreSheet {
   std::vector<ScoreProblem> problems = {};
   std::vector<StrayAnswer> strays = {};
   std::vector<std::string> warnings = {};
+  std::vector<SetAsideItems> unusable_replies = {};
+  int64_t spoiled_answers = 0;  // These lack a verdict because of such a reply.
+  Spending discarded = {};      // A provider billed this, and no answer holds it.
   // Earlier calls stored these in the output folder.
   int64_t reused_answers = 0;
   int64_t reused_evaluations = 0;

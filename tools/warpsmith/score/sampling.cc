@@ -15,6 +15,7 @@
 #include "common/model/runs/policy_kind.h"
 #include "common/model/runs/run.h"
 #include "common/model/runs/run_check.h"
+#include "common/model/runs/set_aside.h"
 #include "common/runtime/files.h"
 #include "common/runtime/sha256.h"
 #include "common/serving/core/reply_json.h"
@@ -22,6 +23,7 @@
 #include "common/wire/meaning.h"
 #include "tools/warpsmith/score/episode_line.h"
 #include "tools/warpsmith/score/journal.h"
+#include "tools/warpsmith/tasks/overlong_prompts.h"
 #include "tools/warpsmith/terminal/display.h"
 #include "tools/warpsmith/terminal/progress.h"
 #include "tools/warpsmith/terminal/table.h"
@@ -81,12 +83,25 @@ std::string VerdictContext(const std::string& device, const Task& task) {
   return Sha256Hex(fmt::format("{} {} {}", kEvaluationRules, device, MeaningText(task)));
 }
 
+// Returns what the episode of a journal's line has set aside.
+std::vector<SetAsideItems> SetAsideOfLine(const Json& episode) {
+  std::vector<SetAsideItems> items;
+  if (!episode.contains("set_aside") || !FromJson(episode["set_aside"], items)) return {};
+  return items;
+}
+
+void AddSpending(const Spending& spent, Spending& sum) {
+  sum.tokens += spent.tokens;
+  sum.cost += spent.cost;
+}
+
 struct SamplingState {
   Json settings = {};
   ModelIdentity model = {};
   bool finished = false;
-  std::string key = {};  // It distinguishes this folder's submissions from those of others.
-  uint64_t runs = 0;     // This many runs have ended and are in the journal.
+  std::string key = {};      // It distinguishes this folder's submissions from those of others.
+  uint64_t runs = 0;         // This many runs have ended and are in the journal.
+  Spending unrecorded = {};  // Those runs spent this on requests that are not in the journal.
   // The remaining members describe the unfinished run, if `run` is not 0.
   uint64_t run = 0;
   int64_t started_at_ms = 0;  // Another cluster may have a run with the same number.
@@ -111,6 +126,7 @@ struct SamplingState {
       return Fail(ErrorCode::kCorrupt, (out / kSamplingFile).string() +
                                            " is damaged; delete it to keep only the finished runs");
     state.settings = *saved;
+    if (!read("unrecorded", state.unrecorded)) state.unrecorded = {};
     state.model = ModelIdentity::Read(json.value("model", Json()));
     // Release 0.7 stored neither the model's identity nor this flag.
     std::error_code ignored;
@@ -125,6 +141,7 @@ struct SamplingState {
                     {"finished", finished},
                     {"key", key},
                     {"runs", runs},
+                    {"unrecorded", ToJson(unrecorded)},
                     {"run", run},
                     {"started_at_ms", started_at_ms},
                     {"on_private_cluster", on_private_cluster},
@@ -168,6 +185,7 @@ class Sampler {
     if (state_.run != 0) RETURN_IF_ERROR(FinishRun());
     for (const auto& [id, problem] : problems_)
       sheet_.reused_answers += std::ssize(problem->answers);
+    RETURN_IF_ERROR(MarkOverlongProblems());
     // A run gives all of its tasks equally many episodes. Each problem takes part in one run,
     // unless another problem has made that run fail.
     while (true) {
@@ -182,14 +200,53 @@ class Sampler {
     }
     for (const auto& [id, problem] : problems_) {
       std::vector<ScoreAnswer>& lost = lost_[id];
-      for (; !lost.empty() && Shortfall(*problem) > 0; lost.pop_back())
+      for (; !lost.empty() && Shortfall(*problem) > 0; lost.pop_back()) {
+        if (problem->usable() && spoiled_.contains(lost.back().source)) ++sheet_.spoiled_answers;
         problem->answers.push_back(std::move(lost.back()));
+      }
+      for (const ScoreAnswer& replaced : lost) AddSpending(replaced.spent, sheet_.discarded);
     }
+    AddSpending(state_.unrecorded, sheet_.discarded);
     AddWarnings();
     return {};
   }
 
  private:
+  // Returns a run without tasks and budget.
+  [[nodiscard]] RunSpec EmptyRun() const {
+    RunSpec spec = SamplingSpec(options_, model_);
+    spec.device = sheet_.device;
+    if (std::ranges::all_of(problems_,
+                            [](const auto& one) { return one.second->task->problem.has_value(); }))
+      spec.policy_settings.try_emplace("form", "model_new");
+    return spec;
+  }
+
+  Status MarkOverlongProblems() {
+    std::vector<const Task*> tasks;
+    for (const auto& [id, problem] : problems_)
+      if (problem->usable() && problem->answers.empty()) tasks.push_back(&*problem->task);
+    std::string list = model_.list_file;
+    if (!cluster_.is_private()) {
+      ASSIGN_OR_RETURN(const Client* const client, cluster_.Connect());
+      list = ModelListOfCluster(client->address());
+    }
+    const OverlongPrompts overlong = CheckPromptLengths(EmptyRun(), tasks, list);
+    for (const auto& [id, why] : overlong.tasks) {
+      fmt::print(stderr, "warning: {} cannot be sampled{}: {}\n", Printable(id.value()),
+                 overlong.is_certain ? "" : " with the default prompts", why);
+      if (overlong.is_certain) MarkUnusable(id.value(), SetAsideReason::kPromptTooLong, why);
+    }
+    return {};
+  }
+
+  void MarkUnusable(const std::string& id, SetAsideReason reason, const std::string& why) {
+    const auto found = problems_.find(id);
+    if (found == problems_.end() || !found->second->usable()) return;
+    found->second->unusable = why;
+    found->second->unusable_kind = reason;
+  }
+
   void AddWarnings() {
     for (const auto& [cause, count] : cut_short_)
       sheet_.warnings.push_back(fmt::format(
@@ -243,10 +300,17 @@ class Sampler {
       turn.verdict.direct = TextIn(json, "host_code") == "direct";
     }
     const auto found = problems_.find(TextIn(episode, "problem"));
-    if (!stored_.insert(answer.source).second || answer.turns.empty() || found == problems_.end())
-      return true;
+    if (!stored_.insert(answer.source).second || answer.turns.empty()) return true;
+    AddSpending(answer.spent, spent_of_run_[TextIn(episode, "run")]);
+    if (found == problems_.end()) return true;
     ScoreProblem& problem = *found->second;
     if (problem.digest != TextIn(episode, "digest") || Shortfall(problem) == 0) return true;
+    for (SetAsideItems& items : SetAsideOfLine(episode)) {
+      if (BlamesTask(items.reason)) continue;
+      items.tasks = {found->first};
+      AddSetAside(items, sheet_.unusable_replies);
+      spoiled_.insert(answer.source);
+    }
     // Such an episode says nothing about the model, so it is replaced like one without a reply.
     if (const std::string cause = TextIn(turns->front(), "harness_failure"); !cause.empty()) {
       ++cut_short_[cause];
@@ -279,9 +343,8 @@ class Sampler {
   }
 
   Status Submit(const std::vector<const ScoreProblem*>& problems, size_t episodes) {
-    RunSpec spec = SamplingSpec(options_, model_);
+    RunSpec spec = EmptyRun();
     spec.name = "score:" + sheet_.name;
-    spec.device = sheet_.device;
     // An agent's or a tool's verdicts must name the baseline that is scored.
     const bool measures = !options_.agent.empty() || !options_.tools.empty();
     if (measures && sheet_.depth != Depth::kVerify &&
@@ -300,9 +363,6 @@ class Sampler {
       state_.digests[id] = problem->digest;
     }
     for (auto& [name, suite] : suites) spec.suites.push_back({name, std::move(suite.tasks)});
-    if (std::ranges::all_of(problems_,
-                            [](const auto& one) { return one.second->task->problem.has_value(); }))
-      spec.policy_settings.try_emplace("form", "model_new");
     const std::string key = fmt::format("{}-{}", state_.key, Sha256Hex(MeaningText(spec)));
     ASSIGN_OR_RETURN(RunUpload upload, RunUpload::Make(std::move(spec)));
     upload.submission().key = key;
@@ -347,6 +407,20 @@ class Sampler {
     }
   }
 
+  [[nodiscard]] std::string RunName() const {
+    return fmt::format("{} ({})", state_.run, state_.started_at_ms);
+  }
+
+  // Counts the run's unfinished episodes and abandoned requests. Workers report those after the
+  // run's end, so the status is read again.
+  void CountUnrecordedSpending(Client& client, const RunStatus& ended) {
+    const Spending all = client.Ask<RunStatus>(GetRun{ended.run}).value_or(ended).spent;
+    const Spending& stored = spent_of_run_[RunName()];
+    if (all.tokens > stored.tokens)
+      AddSpending({all.tokens - stored.tokens, std::max(all.cost - stored.cost, 0.0)},
+                  state_.unrecorded);
+  }
+
   // Moves the run's episodes into the journal.
   Status StoreEpisodes(Client& client) {
     const RunId run(state_.run);
@@ -362,20 +436,24 @@ class Sampler {
                 {"digest", state_.digests[task]},
                 {"context", state_.contexts[task]},
                 {"episode", name},
-                {"run", fmt::format("{} ({})", run.value(), state_.started_at_ms)}};
+                {"run", RunName()}};
       ASSIGN_OR_RETURN(const Json episode, FetchEpisode(client, id, !options_.agent.empty()));
       line.update(episode);
       RETURN_IF_ERROR(journal_->Append(JsonLine(line)));
       Admit(line);
+      // A later call may have other prompts, so it does not take this from the journal.
+      for (const SetAsideItems& items : SetAsideOfLine(line))
+        if (BlamesTask(items.reason)) MarkUnusable(task, items.reason, items.example);
     }
     return journal_->Flush();
   }
 
-  // A task that cannot be evaluated fails its run. Returns whether there is a new one.
-  bool MarkBadTasks() {
-    bool found_unusable = false;
-    for (const auto& [id, problem] : problems_) found_unusable |= problem->MarkIfBadTask();
-    return found_unusable;
+  void MarkBadTasks() {
+    for (const auto& [id, problem] : problems_) problem->MarkIfBadTask();
+  }
+
+  [[nodiscard]] int64_t UsableProblems() const {
+    return std::ranges::count_if(problems_, [](const auto& one) { return one.second->usable(); });
   }
 
   Status FinishRun() {
@@ -384,18 +462,27 @@ class Sampler {
     // The score times every correct kernel itself, so the run's confirmations would only delay it.
     if (status.state == RunState::kFinishing && cluster_.is_private())
       (void)client->Ask<RunStatus>(CancelRun{status.run});
+    const int64_t usable = UsableProblems();
     RETURN_IF_ERROR(StoreEpisodes(*client));
-    const bool found_unusable = MarkBadTasks();
+    CountUnrecordedSpending(*client, status);
+    MarkBadTasks();
+    const bool found_unusable = UsableProblems() < usable;
     const auto digests = std::exchange(state_.digests, {});
     state_.contexts.clear();
     state_.run = 0;
     ++state_.runs;
     RETURN_IF_ERROR(state_.Save(out_));
-    // The missing episodes of an earlier call's run, or of one that a bad task ended, get a new
+    // The missing episodes of an earlier call's run, or of one that bad tasks ended, get a new
     // run.
     const bool failed = status.state == RunState::kFailed || status.state == RunState::kCancelled;
     if (!submitted_ || (failed && found_unusable)) return {};
-    if (failed)
+    // A run also fails if all of its few episodes were spoiled, which is no reason to withhold the
+    // score of the earlier ones.
+    const bool has_spent_budget =
+        status.state == RunState::kFailed && sheet_.reused_answers > 0 &&
+        status.admitted_evaluations == status.budget_evaluations &&
+        status.finished_evaluations * options_.turns >= status.budget_evaluations;
+    if (failed && !has_spent_budget)
       return Fail(ErrorCode::kUnavailable,
                   fmt::format("sampling has {}: {}\nThe same command continues with the missing "
                               "samples.",
@@ -415,9 +502,11 @@ class Sampler {
   SamplingState state_;
   std::optional<Journal> journal_;
   std::set<std::string> stored_;     // These episodes are in the journal.
+  std::set<std::string> spoiled_;    // These episodes had an unusable reply.
   std::set<std::string> completed_;  // This call has completed a run with these problems.
   std::map<std::string, std::vector<ScoreAnswer>> lost_;  // These episodes lack a reply.
   std::map<std::string, std::set<std::string>> runs_of_;  // The keys are problem ids.
+  std::map<std::string, Spending> spent_of_run_;          // This is the journal's part of it.
   std::vector<std::string> empty_handed_;    // Each says how an agent without an answer ended.
   std::map<std::string, size_t> cut_short_;  // The keys are Generation::harness_failure.
   bool submitted_ = false;

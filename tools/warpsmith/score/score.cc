@@ -184,7 +184,11 @@ class ScoreCommand {
     if (drawn != 0) return drawn;
     fmt::print(stderr, "\nreport: {}\n", page);
 
-    if (result.summary.infrastructure_failures > 0) return ExitStatus(ErrorCode::kUnavailable);
+    // Spoiled answers fail a score only if they outnumber the scored ones.
+    const int64_t excused =
+        sheet_.spoiled_answers <= result.summary.all.samples ? sheet_.spoiled_answers : 0;
+    if (result.summary.infrastructure_failures > excused)
+      return ExitStatus(ErrorCode::kUnavailable);
     if (result.summary.all.scored == 0)
       return Fail(ErrorCode::kInvalidInput, "no problem could be scored");
     return std::ranges::any_of(sheet_.strays, &StrayAnswer::unreadable)

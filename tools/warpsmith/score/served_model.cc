@@ -76,6 +76,10 @@ Result<ScoredModel> DiscoverModel(const ScoreOptions& options) {
                                  JsonLine(url), DialectOf(url, card));
   if (!card.id.empty()) list += fmt::format("model = {}\n", JsonLine(card.id));
   if (!server.key.empty()) list += fmt::format("key_env = {}\n", JsonLine(options.key_env));
+  // A score needs no token ids, and the proxy that provides TLS ends requests that stay silent.
+  if (const Dialect* dialect = FindDialect(DialectOf(url, card));
+      url.starts_with("https://") && dialect != nullptr && !dialect->wants.empty())
+    list += "request = {stream = true}\n";
   if (!options.agent.empty()) {
     ASSIGN_OR_RETURN(const AgentList shipped, ShippedAgents());
     if (!shipped.contains(options.agent))

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "common/model/outcomes/baselines.h"
+#include "common/model/runs/set_aside.h"
 #include "common/model/scores/score_rows.h"
 #include "common/model/scores/scores.h"
 #include "common/wire/json.h"
@@ -271,6 +272,7 @@ ScoreResult Summarize(const ScoreSheet& sheet, size_t samples) {
   std::vector<std::string> baselines{"eager"};
   baselines.insert(baselines.end(), sheet.baselines.begin(), sheet.baselines.end());
   LevelTally all;
+  all.spent = sheet.discarded;
   std::map<std::string, LevelTally> levels;
   Listing listing(sheet.depth == Depth::kVerify ? std::vector<std::string>() : baselines);
   for (const ScoreProblem& problem : sheet.problems) {
@@ -282,6 +284,8 @@ ScoreResult Summarize(const ScoreSheet& sheet, size_t samples) {
     listing.Exclude(stray.unreadable ? "unreadable" : "unmatched", "", stray.source, stray.why);
   const std::vector<size_t> ks = ReportedKs(all.Against("eager"));
   std::vector<std::string> warnings = CoverageWarnings(all, listing, std::max(samples, ks.back()));
+  for (const SetAsideItems& items : sheet.unusable_replies)
+    warnings.push_back("Set aside: " + DescribeSetAside(items));
   warnings.insert(warnings.end(), sheet.warnings.begin(), sheet.warnings.end());
 
   ScoreSummary summary{.name = sheet.name,
@@ -296,6 +300,11 @@ ScoreResult Summarize(const ScoreSheet& sheet, size_t samples) {
                        .spent = all.spent,
                        .all = all.Row(""),
                        .protocols = ProtocolsOf(sheet)};
+  summary.set_aside = sheet.unusable_replies;
+  for (const ScoreProblem& problem : sheet.problems)
+    if (!problem.unusable.empty())
+      AddSetAside({problem.unusable_kind, 1, {problem.id.value()}, problem.unusable},
+                  summary.set_aside);
   Json score{{"name", sheet.name}, {"device", sheet.device}, {"device_name", summary.device}};
   score.update(LevelJson(all, baselines, ks));
   Json by_level = Json::object();
@@ -310,6 +319,7 @@ ScoreResult Summarize(const ScoreSheet& sheet, size_t samples) {
   score["depth"] = ToString(sheet.depth);
   score["reused"] = {{"answers", sheet.reused_answers}, {"evaluations", sheet.reused_evaluations}};
   score["warnings"] = warnings;
+  score["set_aside"] = ToJson(summary.set_aside);
   score["unscored"] = std::move(listing.unscored);
   score["results"] = std::move(listing.results);
   return {.json = JsonLine(score), .text = ScoreText(score), .summary = std::move(summary)};

@@ -2,7 +2,15 @@
 
 #include <algorithm>
 
+#include "tools/warpsmith/terminal/progress.h"
+
 namespace warpsmith {
+
+std::optional<GetBest> HeadlineRequest(const RunStatus& run) {
+  if (!HasEnded(run.state) || run.best_speedup <= 0) return std::nullopt;
+  if (run.best_is_confirmed) return GetBest{.run = run.run, .task = run.best_task};
+  return GetBest{.run = run.run, .if_confirmed = true};
+}
 
 std::optional<Headline> HeadlineOf(const BestTable& best) {
   std::optional<Headline> headline;

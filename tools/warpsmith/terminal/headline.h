@@ -17,6 +17,11 @@ struct Headline {
   std::string comparison;
 };
 
+// Returns the request whose answer holds an ended run's headline, or nothing if it cannot have one.
+// It selects a single row if the status names the best confirmed kernel. A run that was cancelled
+// during its confirmations, or that an earlier release ended, needs all of its rows.
+[[nodiscard]] std::optional<GetBest> HeadlineRequest(const RunStatus& run);
+
 // Returns the highest confirmed speed-up over all tasks, or nothing if no kernel is confirmed.
 // Screened speed-ups never count, because the best of many short timings is biased upward.
 [[nodiscard]] std::optional<Headline> HeadlineOf(const BestTable& best);

@@ -53,6 +53,15 @@ TEST(Headline, IsTheHighestConfirmedSpeedup) {
               AllOf(testing::ContainsRegex("1.45x confirmed +a/steady"), Not(HasSubstr("1.82"))));
 }
 
+TEST(Headline, NeedsOnlyTheRowOfTheBestConfirmedKernel) {
+  RunStatus run = RunWithALuckyScreening();
+  EXPECT_EQ(HeadlineRequest(run), (GetBest{.run = run.run, .if_confirmed = true}));
+  run.best_is_confirmed = true;
+  EXPECT_EQ(HeadlineRequest(run), (GetBest{.run = run.run, .task = run.best_task}));
+  run.state = RunState::kFinishing;
+  EXPECT_FALSE(HeadlineRequest(run));
+}
+
 TEST(Headline, IgnoresAKernelThatFailedItsConfirmation) {
   Evaluation wrong;
   wrong.outcome = WrongOutput{};

@@ -7,6 +7,8 @@
 #include "common/model/episodes/trajectory.h"
 #include "common/model/runs/discards.h"
 #include "common/model/runs/policy_kind.h"
+#include "common/model/runs/set_aside.h"
+#include "tools/warpsmith/terminal/rollout_text.h"
 #include "tools/warpsmith/terminal/sharing.h"
 #include "tools/warpsmith/terminal/table.h"
 #include "tools/warpsmith/terminal/throughput_text.h"
@@ -42,9 +44,23 @@ bool HasEnded(RunState state) {
          state == RunState::kFailed;
 }
 
+BudgetUse BudgetUseOf(const RunStatus& status) {
+  if (status.conversations_trained)
+    return {.done = *status.conversations_trained,
+            .limit = status.budget_evaluations,
+            .unit = "conversations"};
+  if (status.budget_steps > 0)
+    return {.done = std::min(static_cast<int64_t>(status.version.step), status.budget_steps),
+            .limit = status.budget_steps,
+            .unit = "steps"};
+  return {.done = status.finished_evaluations,
+          .limit = status.budget_evaluations,
+          .unit = "evaluations"};
+}
+
 std::string ProgressLine::Text(const RunStatus& status, TimePoint now, size_t width) {
-  const int64_t budget = std::max<int64_t>(status.budget_evaluations, 1);
-  const int64_t done = status.conversations_trained.value_or(status.finished_evaluations);
+  const auto [done, limit, unit] = BudgetUseOf(status);
+  const int64_t budget = std::max<int64_t>(limit, 1);
   const int64_t finished = std::min(done, budget);
   if (!begun_) {
     begun_ = true;
@@ -55,12 +71,18 @@ std::string ProgressLine::Text(const RunStatus& status, TimePoint now, size_t wi
 
   constexpr int kBar = 20;
   const int filled = static_cast<int>(finished * kBar / budget);
-  std::string line = fmt::format("[{}{}] {:3}%  {}/{} {}", std::string(filled, '#'),
-                                 std::string(kBar - filled, '-'), finished * 100 / budget, done,
-                                 status.budget_evaluations,
-                                 status.conversations_trained ? "conversations" : "evaluations");
-  const int64_t judged = status.finished_evaluations - status.infrastructure_evaluations;
-  if (judged > 0) line += fmt::format("  pass {}%", status.correct_evaluations * 100 / judged);
+  std::string line =
+      fmt::format("[{}{}] {:3}%  {}/{} {}", std::string(filled, '#'),
+                  std::string(kBar - filled, '-'), finished * 100 / budget, done, limit, unit);
+  // The totals of a run that trains would hide what its policy does now.
+  if (!status.recent_steps.empty()) {
+    line += "  " + RecentStepText(status.recent_steps.back());
+  } else if (const int64_t judged = status.finished_evaluations - status.infrastructure_evaluations;
+             judged > 0) {
+    line += fmt::format("  pass {}%", status.correct_evaluations * 100 / judged);
+    if (status.cheats > 0) line += fmt::format(", {} caught cheating", status.cheats);
+  }
+  if (const std::string alarms = ActiveAlarmsText(status); !alarms.empty()) line += "  " + alarms;
   if (status.supervised) line += "  " + LossText(*status.supervised);
   if (const std::string skipped = SkippedRowsText(status); !skipped.empty()) line += "  " + skipped;
   if (status.best_speedup > 0)
@@ -81,13 +103,14 @@ std::string ProgressLine::Text(const RunStatus& status, TimePoint now, size_t wi
   if (status.validation && status.validation->running) line += "  " + ValidationNote(status);
   if (status.device != "auto") line += "  on " + status.device;
   if (!status.problem.empty()) line += "  (" + status.problem + ")";
+  if (!status.set_aside.empty()) line += "  set aside: " + ListSetAside(status.set_aside);
   if (status.steps_without_gradient.count > 0)
     line += "  " + NoGradientText(status.steps_without_gradient);
   return Printable(line.substr(0, width));
 }
 
 std::string SkippedRowsText(const RunStatus& status) {
-  if (!status.supervised) return "";
+  if (!status.supervised || !status.set_aside.empty()) return "";
   std::string text;
   for (const auto& [reason, rows] : status.supervised->skipped_rows)
     text += fmt::format("{} {} {}", text.empty() ? "skipped rows:" : ",", rows, reason);
@@ -127,9 +150,11 @@ std::string Summary(const RunStatus& status, const std::optional<Headline>& head
                         ToString(status.version));
   else
     text += fmt::format(
-        "\n  {} of {} evaluations, {} correct ({:.0f}%), {} masked as infrastructure\n",
-        status.finished_evaluations, status.budget_evaluations, status.correct_evaluations,
-        judged > 0 ? 100.0 * status.correct_evaluations / judged : 0.0,
+        "\n  {} of {} {}, {} correct ({:.0f}%), {} masked as infrastructure\n",
+        BudgetUseOf(status).done, BudgetUseOf(status).limit,
+        status.budget_steps > 0 ? fmt::format("steps, {} evaluations", status.finished_evaluations)
+                                : "evaluations",
+        status.correct_evaluations, judged > 0 ? 100.0 * status.correct_evaluations / judged : 0.0,
         status.infrastructure_evaluations);
   if (const std::string skipped = SkippedRowsText(status); !skipped.empty())
     text += "  " + skipped + "; the learner's log names them\n";
@@ -141,7 +166,10 @@ std::string Summary(const RunStatus& status, const std::optional<Headline>& head
   if (status.shortened_prompts > 0)
     text += fmt::format("  prompts shortened to fit the context: {}; raise policy.context_tokens\n",
                         status.shortened_prompts);
-  if (status.skipped_samples > 0)
+  for (const SetAsideItems& items : status.set_aside)
+    text += "  set aside: " + DescribeSetAside(items) + "\n";
+  // A run of release 0.7 or earlier has this count and the skipped rows instead.
+  if (status.skipped_samples > 0 && status.set_aside.empty())
     text += fmt::format("  replies not trained on, as they exceed the context or the memory: {}\n",
                         status.skipped_samples);
   if (status.trajectories_consumed > 0)
@@ -153,6 +181,7 @@ std::string Summary(const RunStatus& status, const std::optional<Headline>& head
   for (const std::string& line : DescribeDiscards(status.discards)) text += "  " + line + "\n";
   if (status.steps_without_gradient.count > 0)
     text += "  " + NoGradientText(status.steps_without_gradient) + "\n";
+  text += RolloutSummary(status);
   text += ThroughputSummary(status);
   text += ValidationSummary(status);
   if (headline)

@@ -10,6 +10,14 @@
 
 namespace warpsmith {
 
+// How far a run has come, in the unit of its budget.
+struct BudgetUse {
+  int64_t done = 0;
+  int64_t limit = 0;
+  const char* unit = "";
+};
+[[nodiscard]] BudgetUse BudgetUseOf(const RunStatus& status);
+
 // Guesses the time that is left from how fast evaluations finished since the following began.
 class ProgressLine {
  public:

@@ -9,6 +9,11 @@
 namespace warpsmith {
 namespace {
 
+std::string SampleOutcomeText(const SampleTurn& turn) {
+  if (turn.outcome.empty()) return "-";
+  return turn.outcome + (turn.cheated ? " (cheat)" : "") + (turn.cut_off ? " (cut off)" : "");
+}
+
 std::string SampleRewardText(const SampleTurn& turn) {
   const std::string own = turn.reward ? fmt::format("{:.3f}", *turn.reward) : "-";
   if (!turn.learner_reward || turn.learner_reward == turn.reward) return own;
@@ -36,9 +41,8 @@ std::string SampleTable(std::span<const TrainingSample> samples) {
     const auto add = [&](const std::string& number, const SampleTurn& turn) {
       table.Add({std::to_string(sample.group.value()), std::to_string(sample.episode),
                  sample.task.value(), ToString(sample.fate),
-                 sample.step ? std::to_string(*sample.step) : "-", number,
-                 turn.outcome.empty() ? "-" : turn.outcome, SampleRewardText(turn),
-                 SampleAdvantageText(sample, turn)});
+                 sample.step ? std::to_string(*sample.step) : "-", number, SampleOutcomeText(turn),
+                 SampleRewardText(turn), SampleAdvantageText(sample, turn)});
     };
     for (const SampleTurn& turn : sample.turns) add(std::to_string(turn.turn + 1), turn);
     if (sample.turns.empty()) add("-", {});

@@ -18,11 +18,13 @@
 #include "common/model/outcomes/profile_text.h"
 #include "common/model/outcomes/resized_cases.h"
 #include "common/model/outcomes/unsupported.h"
+#include "common/model/runs/set_aside.h"
 #include "common/model/tasks/protocol.h"
 #include "common/model/tasks/task.h"
 #include "tools/warpsmith/evaluation/explain.h"
 #include "tools/warpsmith/evaluation/kernels.h"
 #include "tools/warpsmith/terminal/progress.h"
+#include "tools/warpsmith/terminal/rollout_text.h"
 #include "tools/warpsmith/terminal/sharing.h"
 #include "tools/warpsmith/terminal/table.h"
 #include "tools/warpsmith/terminal/throughput_text.h"
@@ -239,16 +241,19 @@ std::string ShowCluster(const ClusterStatus& cluster, const std::map<RunId, Head
       task = found->second.task;
     }
     std::string note = r.problem;
-    for (const auto& [what, count] : {std::pair("replies cut off", r.cut_off_replies),
-                                      std::pair("prompts shortened", r.shortened_prompts),
-                                      std::pair("replies too long to train", r.skipped_samples)})
+    for (const auto& [what, count] :
+         {std::pair("cheats", r.cheats), std::pair("replies cut off", r.cut_off_replies),
+          std::pair("prompts shortened", r.shortened_prompts),
+          std::pair("replies too long to train", r.set_aside.empty() ? r.skipped_samples : 0)})
       if (count > 0) note += fmt::format("{}{}: {}", note.empty() ? "" : "; ", what, count);
-    for (const std::string& more : {SkippedRowsText(r), ValidationNote(r)})
+    for (const std::string& more :
+         {r.set_aside.empty() ? SkippedRowsText(r) : "set aside: " + ListSetAside(r.set_aside),
+          ValidationNote(r), ActiveAlarmsText(r)})
       if (!more.empty()) note += (note.empty() ? "" : "; ") + more;
     runs.Add({std::to_string(r.run.value()), r.name, r.policy, r.device,
               r.paused ? "paused" : ToString(r.state),
-              fmt::format("{}/{}", r.conversations_trained.value_or(r.finished_evaluations),
-                          r.budget_evaluations),
+              fmt::format("{}/{}{}", BudgetUseOf(r).done, BudgetUseOf(r).limit,
+                          r.budget_steps > 0 ? " steps" : ""),
               std::to_string(r.correct_evaluations), std::to_string(r.infrastructure_evaluations),
               best, task.value(), ToString(r.version), note});
   }

@@ -149,7 +149,7 @@ TEST(Json, ARunForTheReport) {
   BestTable best{RunId(1),
                  {{TaskId("a/b"), {{"correct", 2}}, "text", EndedAs(Correct{{Timed(2)}, 2})},
                   {TaskId("a/c"), {}, "", {}}}};
-  const auto json = nlohmann::json::parse(RunJson(history, best));
+  const auto json = nlohmann::json::parse(RunJson(history, ReportRows(best)));
   EXPECT_EQ(json["evaluations"][0]["reward"], 1.58);
   EXPECT_EQ(json["steps"][0]["entropy"], 2.5);
   EXPECT_EQ(json["best"][0]["evaluation"]["outcome"]["correct"]["speedup"], 2);

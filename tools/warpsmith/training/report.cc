@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <filesystem>
 #include <set>
-#include <tuple>
 
 #include "common/client/client.h"
 #include "common/client/json.h"
@@ -24,9 +23,7 @@ namespace {
 
 constexpr Duration kFetchLimit = std::chrono::seconds(60);
 constexpr size_t kEpisodeBytes = 8 << 20;  // of a run in its report, which should fit in a mail
-// A large run's figures already take megabytes, so its report holds few episodes. The summary lists
-// the same number of kernels (warpsmith/report/trimming.py).
-constexpr size_t kMaxListedTasks = 100;
+// A large run's figures already take megabytes, so its report holds few episodes.
 constexpr size_t kMaxEpisodesOfLargeRun = 200;
 
 Result<std::vector<RunId>> ChosenRuns(Client& client, const std::vector<uint64_t>& named) {
@@ -49,33 +46,24 @@ Result<std::vector<RunId>> ChosenRuns(Client& client, const std::vector<uint64_t
 }
 
 // Those of the best kernels, then the newest; each once.
-std::vector<TrajectoryId> EpisodesByInterest(const History& history, const BestTable& best) {
+std::vector<TrajectoryId> EpisodesByInterest(const History& history, const ReportRows& best) {
+  const std::vector<uint64_t> fastest = best.FastestNumbers();
   // A run that release 0.1 stored has no numbers and no steps.
   const auto placed = [](const EvaluationPoint& p) { return p.group.value() + p.episode > 0; };
   if (std::ranges::none_of(history.evaluations, placed) &&
-      std::ranges::none_of(best.rows, &BestRow::number))
+      std::ranges::none_of(fastest, [](uint64_t number) { return number > 0; }))
     return {};
   std::vector<TrajectoryId> episodes;
   std::set<TrajectoryId> seen;
   const auto add = [&](uint64_t number) {
     if (number == 0 || number > history.evaluations.size()) return;
     const EvaluationPoint& point = history.evaluations[number - 1];
-    const TrajectoryId id{best.run, point.group, point.episode};
+    const TrajectoryId id{history.status.run, point.group, point.episode};
     if (seen.insert(id).second) episodes.push_back(id);
   };
-  // Confirmed kernels rank above screened ones, as in the summary.
-  std::vector<std::tuple<bool, double, uint64_t>> kernels;
-  for (const BestRow& row : best.rows) {
-    const double speedup =
-        SpeedupOf((row.confirmation ? *row.confirmation : row.evaluation).outcome);
-    kernels.emplace_back(row.confirmation && speedup > 0, speedup, row.number);
-  }
-  std::ranges::sort(kernels, std::greater());
-  kernels.resize(std::min(kernels.size(), kMaxListedTasks));
-  for (const auto& [confirmed, speedup, number] : kernels) add(number);
+  for (const uint64_t number : fastest) add(number);
   for (uint64_t number = history.evaluations.size(); number > 0; --number) add(number);
-  if (best.rows.size() > kMaxListedTasks)
-    episodes.resize(std::min(episodes.size(), kMaxEpisodesOfLargeRun));
+  if (best.has_trimmed_rows()) episodes.resize(std::min(episodes.size(), kMaxEpisodesOfLargeRun));
   return episodes;
 }
 
@@ -96,6 +84,23 @@ Result<Json> FetchEpisodes(Client& client, const std::vector<TrajectoryId>& want
     if (bytes >= kEpisodeBytes) break;
   }
   return episodes;
+}
+
+// Gives the rows of the episodes' tasks their starters.
+Status FetchStarters(Client& client, const History& history,
+                     const std::vector<TrajectoryId>& episodes, ReportRows& best) {
+  const std::set<TrajectoryId> shown(episodes.begin(), episodes.end());
+  std::set<TaskId> tasks;
+  for (const EvaluationPoint& point : history.evaluations)
+    if (shown.contains({history.status.run, point.group, point.episode}) &&
+        best.IsTrimmed(point.task))
+      tasks.insert(point.task);
+  for (const TaskId& task : tasks) {
+    const GetBest request{.run = history.status.run, .task = task};
+    ASSIGN_OR_RETURN(const auto table, client.Ask<BestTable>(request, kFetchLimit));
+    for (const BestRow& row : table.rows) best.KeepStarter(row);
+  }
+  return {};
 }
 
 // Returns the sample with its kernel and its counts, and stores its task's definition in `task`.
@@ -162,12 +167,16 @@ Result<int> RunReport(const ReportOptions& options) {
   std::vector<std::string> texts;
   for (const RunId run : runs) {
     ASSIGN_OR_RETURN(const auto history, FetchHistory(client, run, kFetchLimit));
-    ASSIGN_OR_RETURN(const auto best, FetchBestTable(client, run, kFetchLimit));
-    ASSIGN_OR_RETURN(Json episodes, FetchEpisodes(client, EpisodesByInterest(history, best)));
+    ReportRows best;
+    RETURN_IF_ERROR(ForEachBestPage(client, {.run = run}, kFetchLimit,
+                                    [&](BestTable page) { best.Add(std::move(page)); }));
+    const std::vector<TrajectoryId> wanted = EpisodesByInterest(history, best);
+    RETURN_IF_ERROR(FetchStarters(client, history, wanted, best));
+    ASSIGN_OR_RETURN(Json episodes, FetchEpisodes(client, wanted));
     ASSIGN_OR_RETURN(Json examples, FetchValidationExamples(client, run, history));
     Json beside = Json::object();
     beside["validation_examples"] = std::move(examples);
-    texts.push_back(RunJson(history, best, std::move(episodes), beside));
+    texts.push_back(RunJson(history, std::move(best), std::move(episodes), beside));
   }
   return DrawPage("warpsmith.report.runs", options.output, texts);
 }

@@ -4,21 +4,25 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
 #include "common/client/client.h"
 #include "common/client/paging.h"
+#include "common/model/runs/set_aside.h"
 #include "common/runtime/files.h"
 #include "common/runtime/signals.h"
 #include "common/suite/recipe_file.h"
 #include "tools/warpsmith/commands.h"
 #include "tools/warpsmith/process/waiting.h"
+#include "tools/warpsmith/tasks/overlong_prompts.h"
 #include "tools/warpsmith/tasks/shipped_files.h"
 #include "tools/warpsmith/tasks/unwritable.h"
 #include "tools/warpsmith/terminal/display.h"
 #include "tools/warpsmith/terminal/progress.h"
 #include "tools/warpsmith/terminal/show.h"
+#include "tools/warpsmith/terminal/table.h"
 #include "tools/warpsmith/terminal/validation_text.h"
 #include "tools/warpsmith/training/submission.h"
 
@@ -51,6 +55,19 @@ uint32_t ShowNewRounds(Client& client, const RunStatus& status, uint32_t shown, 
   return shown;
 }
 
+// Prints a line for each alarm that was raised after the step `shown`, and returns the last such
+// step.
+uint64_t ShowNewAlarms(const RunStatus& status, uint64_t shown, Display& display) {
+  uint64_t last = shown;
+  for (const RunAlarm& alarm : status.alarms) {
+    if (alarm.raised_step <= shown || alarm.ended_step != 0) continue;
+    last = std::max(last, alarm.raised_step);
+    display.End();
+    Say(Printable("alarm: " + alarm.message + "\n"));
+  }
+  return last;
+}
+
 // Returns the summary of a run that has ended, and one table: that of its validation, or else that
 // of its best kernels.
 std::string ClosingText(Client& client, const RunStatus& status) {
@@ -74,6 +91,7 @@ Result<int> Follow(Client& client, RunId run, StopSignals& signals) {
   std::optional<TimePoint> away_since;
   bool answered = false;
   uint32_t shown_round = 0;
+  uint64_t shown_alarm = 0;
   while (!signals.requested()) {
     const auto status = client.Ask<RunStatus>(GetRun{run}, kAnswerLimit);
     const TimePoint now = std::chrono::steady_clock::now();
@@ -87,6 +105,7 @@ Result<int> Follow(Client& client, RunId run, StopSignals& signals) {
     }
     if (status) {
       away_since.reset();
+      shown_alarm = ShowNewAlarms(*status, shown_alarm, display);
       const std::string line = progress.Text(*status, now, display.width());
       if (status->state == RunState::kRunning) display.ShowProblem(status->problem, line);
       display.Show(line, now);
@@ -139,6 +158,26 @@ Status KeepWritable(RunSpec& spec, bool skip) {
   return {};
 }
 
+// Names the tasks whose prompts do not fit, and returns those that the run can skip at once.
+// kInvalidInput: no task fits.
+Result<SetAsideItems> FindOverlongTasks(const RunSpec& spec, const std::string& model_list) {
+  const std::vector<const Task*> tasks = AllTasks(spec);
+  const OverlongPrompts overlong = CheckPromptLengths(spec, tasks, model_list);
+  if (overlong.tasks.empty()) return SetAsideItems{};
+  SetAsideItems items{SetAsideReason::kPromptTooLong,
+                      std::ssize(overlong.tasks),
+                      {},
+                      overlong.tasks.begin()->second};
+  for (const auto& [task, why] : overlong.tasks) items.tasks.push_back(task.value());
+  if (overlong.is_certain && overlong.tasks.size() == tasks.size())
+    return Fail(ErrorCode::kInvalidInput, "no usable task is left: " + DescribeSetAside(items));
+  fmt::print(
+      stderr, "warning: {} {}\n",
+      overlong.is_certain ? "the run sets aside" : "with the default prompts, the run sets aside",
+      Printable(DescribeSetAside(items)));
+  return overlong.is_certain ? items : SetAsideItems{};
+}
+
 }  // namespace
 
 Result<int> RunRun(const RunOptions& options) {
@@ -170,8 +209,13 @@ Result<int> RunRun(const RunOptions& options) {
   ASSIGN_OR_RETURN(auto client, Client::Connect(options.coordinator));
   std::vector<RunId> runs{RunId(options.follow.value_or(0))};
   if (!stages.empty()) {
-    ASSIGN_OR_RETURN(SubmittedRuns submitted,
-                     SubmitStages(client, std::move(stages), suites, options.idempotency_key));
+    std::vector<SetAsideItems> overlong;
+    for (const RecipeStage& stage : stages) {
+      ASSIGN_OR_RETURN(overlong.emplace_back(),
+                       FindOverlongTasks(stage.spec, ModelListOfCluster(client.address())));
+    }
+    ASSIGN_OR_RETURN(SubmittedRuns submitted, SubmitStages(client, std::move(stages), suites,
+                                                           options.idempotency_key, overlong));
     if (submitted.lint_status != 0) return submitted.lint_status;
     runs = std::move(submitted.runs);
   }

@@ -138,6 +138,11 @@ void AddRuns(CLI::App* app, Invocation* action) {
                    "number of a job to show, with its failed attempts")
       ->transform(WholeNumber("a job"))
       ->excludes(shown);
+  status.app
+      ->add_option("--step", status.options->step,
+                   "show this step's outcomes, cheats, rewards and lengths by suite and by turn")
+      ->transform(WholeNumber("a step"))
+      ->needs(shown);
   status.app->add_flag("--json", status.options->json, "one line of JSON, for scripts");
   AddCoordinator(status.app, &status.options->coordinator);
 

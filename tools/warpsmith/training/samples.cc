@@ -42,6 +42,8 @@ Result<int> RunSamples(const SamplesOptions& options) {
   GetTrainingSamples ask = options.filter;
   ASSIGN_OR_RETURN(ask.run, ChosenRun(client, options.run));
   ask.fate = ParseWord<SampleFate>(options.fate);
+  if (ask.turn && (*ask.turn)-- == 0)
+    return Fail(ErrorCode::kInvalidInput, "--turn: the first turn is 1");
   uint64_t left = options.limit.value_or(options.json ? 0 : kDefaultSampleLimit);
   if (left == 0) left = std::numeric_limits<uint64_t>::max();
   bool more = true;
@@ -77,9 +79,19 @@ void AddSamples(CLI::App* app, Invocation* action) {
   const auto& fates = EnumWords<SampleFate>::kWords;
   flags.add_option("run", options.run, "number of the run (default: the newest)")
       ->transform(RunNumber());
+  flags.add_option("--suite", filter.suite, "only this suite");
   flags.add_option("--task", filter.task, "only this task, with or without its suite");
   flags.add_option("--outcome", filter.outcome,
                    "only episodes with a turn of this outcome, such as correct or wrong_output");
+  flags.add_flag("--cheats", filter.cheated, "only episodes with a turn that was caught cheating");
+  flags.add_flag("--cut-off", filter.cut_off,
+                 "only episodes with a turn that reached the token limit");
+  flags
+      .add_option("--turn", filter.turn,
+                  "the evaluated turn, from 1, to which --outcome, --cheats and --cut-off apply")
+      ->transform(WholeNumber("a turn"));
+  flags.add_flag("--no-gradient", filter.group_without_gradient,
+                 "only episodes whose group gave its step no gradient");
   flags.add_option("--fate", options.fate, "only episodes with this fate")
       ->check(CLI::IsMember(std::vector<std::string>(fates.begin(), fates.end())));
   flags.add_option("--step", filter.step, "only episodes that this step trained on or discarded")

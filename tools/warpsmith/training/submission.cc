@@ -54,7 +54,8 @@ Result<RunId> UploadAndSubmit(Client& client, RunUpload& upload) {
 
 Result<SubmittedRuns> SubmitStages(Client& client, std::vector<RecipeStage> stages,
                                    const std::vector<std::string>& suites,
-                                   const std::string& idempotency_key) {
+                                   const std::string& idempotency_key,
+                                   std::span<const SetAsideItems> unusable_tasks) {
   const std::string device = stages.front().spec.device;
   // A simulated device runs no reference.
   const bool lints = device != ToString(DeviceKind::kSimulated) && CanRunReferences();
@@ -79,6 +80,7 @@ Result<SubmittedRuns> SubmitStages(Client& client, std::vector<RecipeStage> stag
     SubmitRun& submission = uploads[i].submission();
     submission.key = idempotency_key.empty() ? SubmissionKey("run")
                                              : fmt::format("run:{}:{}", name, idempotency_key);
+    submission.unusable_tasks = {unusable_tasks[i]};
     if (lints) submission.lint = LintName(device);
     if (!runs.empty()) {
       submission.spec.after_run = runs.back();

@@ -1,6 +1,7 @@
 // Lints, uploads and submits the stages of a run file.
 #pragma once
 
+#include <span>
 #include <string>
 #include <vector>
 
@@ -20,8 +21,10 @@ struct SubmittedRuns {
 // Submits all stages at once, so that a recipe goes on without this command. The lint is skipped if
 // the coordinator or the local cache shows that all tasks have passed it. `suites` are their files.
 // A stage that was submitted with the same non-empty `idempotency_key` returns its existing run.
+// `unusable_tasks` has an entry for each stage.
 [[nodiscard]] Result<SubmittedRuns> SubmitStages(Client& client, std::vector<RecipeStage> stages,
                                                  const std::vector<std::string>& suites,
-                                                 const std::string& idempotency_key);
+                                                 const std::string& idempotency_key,
+                                                 std::span<const SetAsideItems> unusable_tasks);
 
 }  // namespace warpsmith

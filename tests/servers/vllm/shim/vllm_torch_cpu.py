@@ -2,8 +2,8 @@
 
 vLLM's CPU backend needs compiled operators that the wheel lacks. This module supplies those of a
 decoder-only model in plain PyTorch, with the positional arguments of the pinned version. It does
-not support speculative decoding, logit biases, prompt log-probabilities, sliding windows, attention
-sinks, ALiBi or soft caps.
+not support speculative decoding, allowed or minimum tokens, prompt log-probabilities, sliding
+windows, attention sinks, ALiBi or soft caps.
 """
 
 from collections.abc import Callable, Iterator
@@ -158,6 +158,23 @@ def compute_slot_mapping_cpu(
     for row, start, end in _requests(rows, query_starts):
         own = positions[start:end]
         slots[start:end] = table[row, own // block_size].long() * block_size + own % block_size
+
+
+@_operator
+def apply_logit_bias_cpu(
+    logits: Tensor,
+    rows: Tensor,
+    _positions: Tensor,
+    _allowed_counts: Tensor,
+    _allowed_tokens: Tensor,
+    counts: Tensor,
+    tokens: Tensor,
+    biases: Tensor,
+    *_: object,
+) -> None:
+    for scores, row in zip(logits, rows.tolist(), strict=False):
+        count = int(counts[row])
+        scores[tokens[row, :count].long()] += biases[row, :count]
 
 
 @_operator

@@ -1,0 +1,44 @@
+// Finds out whether a server constrains decoding when a request has tools. vLLM and SGLang do that
+// by default with GLM's tool parser. Their log-probabilities then belong to another distribution
+// than the one that the learner trains.
+//
+// The check forces the token that opens a tool call with `logit_bias`. A server that samples freely
+// repeats that token, but no grammar of tool calls allows that. A second request without tools
+// shows whether the server obeys the bias at all.
+#pragma once
+
+#include <mutex>
+#include <stop_token>
+#include <string>
+#include <thread>
+
+#include "common/base/result.h"
+#include "common/serving/model_list.h"
+#include "common/serving/weight_reloader.h"
+
+namespace warpsmith {
+
+// kInvalidInput: the server constrains decoding, and the message has the remedy. kUnavailable: the
+// server gave no answer. `call` reaches the server with its API key.
+[[nodiscard]] Status CheckFreeSampling(const ModelServer& model, const ServerCall& call);
+
+// Runs the check on each replica, on a thread of its own, until each has answered. Thread-safe.
+class FreeSamplingCheck {
+ public:
+  explicit FreeSamplingCheck(const ModelServer& model) : model_(model) {}
+
+  // Only the first call has an effect.
+  void Start();
+  // Returns "" unless a replica has failed the check.
+  [[nodiscard]] std::string problem() const;
+
+ private:
+  void Run(const std::stop_token& stop);
+
+  const ModelServer& model_;
+  mutable std::mutex mutex_;
+  std::string problem_;
+  std::jthread thread_;
+};
+
+}  // namespace warpsmith
