@@ -7,20 +7,30 @@ import pytest
 from conftest import ROOT
 
 from warpsmith.demonstrations import demonstrations, main
-from warpsmith.errors import Refused
 
 
 class RecordedRun:
     """Answers like a gateway. A row is (episode, turn, outcome, candidate)."""
 
-    def __init__(self, *rows):
-        self.rows = rows
+    def __init__(self, *rows, deleted=()):
+        self.rows, self.deleted = rows, deleted
 
-    def request(self, method, path):
-        if not path.endswith("/history"):
-            return {"candidate": self.rows[int(path.rpartition("/")[2]) - 1][3]}
-        points = [dict(zip(("episode", "turn", "outcome"), row, strict=False)) for row in self.rows]
-        return {"evaluations": [{"task": "s/t", "group": 0, **point} for point in points]}
+    def request(self, method, path, params):
+        points = [
+            {"task": "s/t", "group": 0, "episode": episode, "turn": turn, "outcome": outcome}
+            for episode, turn, outcome, _ in self.rows
+        ]
+        if path.endswith("/history"):
+            return {"evaluations": points}
+        index = params["first"]
+        one = {"number": index + 1, "point": points[index], "candidate": self.rows[index][3]}
+        return {
+            "evaluations": [] if index in self.deleted else [one | {"generation": None}],
+            "tasks": [{"id": "s/t"}],
+            "deleted": int(index in self.deleted),
+            "next": index + 1,
+            "more": index + 1 < len(points),
+        }
 
 
 def kernels(client, *runs):
@@ -41,20 +51,9 @@ def test_keeps_distinct_episodes_with_a_correct_kernel_in_turn_order():
 
 
 def test_skips_episodes_that_the_size_limit_has_deleted():
-    class PrunedRun(RecordedRun):
-        detail = "the store exceeded its size limit (keep_store_mb or keep_store_percent)"
-
-        def request(self, method, path):
-            if path.endswith("/evaluations/1"):
-                raise Refused(404, self.detail)
-            return super().request(method, path)
-
-    run = PrunedRun((0, 0, "correct", "old"), (1, 0, "correct", "new"))
+    rows = [(0, 0, "correct", "old"), (0, 1, "correct", "older"), (1, 0, "correct", "new")]
     with pytest.warns(UserWarning, match="size limit"):
-        assert kernels(run, 1) == [["new"]]
-    run.detail = "no run 1"
-    with pytest.raises(Refused):
-        kernels(run, 1)
+        assert kernels(RecordedRun(*rows, deleted=[0]), 1) == [["new"]]
 
 
 def test_removes_only_the_slots_comment_of_every_family():

@@ -11,7 +11,7 @@ import unittest
 
 import numpy as np
 
-from warpsmith.report import one_file, resampling, trimming
+from warpsmith.report import one_file, resampling
 from warpsmith.report import runs as report
 
 REPORT = [sys.executable, "-m", "warpsmith.report.runs"]
@@ -79,12 +79,27 @@ class Validation(unittest.TestCase):
 
 
 class Headline(unittest.TestCase):
-    def test_prefers_the_confirmed_speedup_and_labels_a_screened_one(self):
+    def test_screened_and_confirmed_speedups_have_their_own_columns(self):
         run = made_up(1, "grammar", 1.0)
-        self.assertIn("1.300x screened on starter/t0", report.summary(report.Run(run)))
+        self.assertIn("<td>1.300x on starter/t0</td><td>0 of 1 tasks evaluated again</td>", report.summary(report.Run(run)))
         row = report.summary(report.Run(judged_again(run, faster(1.1))))
-        self.assertIn("1.100x confirmed on starter/t0", row)
-        self.assertNotIn("1.300x", row)
+        self.assertIn("<td>1.300x on starter/t0</td><td>1.100x on starter/t0</td>", row)
+
+    def test_the_confirmations_of_only_some_tasks_give_no_figure(self):
+        tasks = ("t0", "t1", "t2")
+        partly = judged_again(made_up(1, "grammar", 1.0), faster(0.67), tasks)
+        partly["best"][1]["confirmation"] = None
+        self.assertIn("<td>2 of 3 tasks evaluated again</td>", report.summary(report.Run(partly)))
+        self.assertIn("as screened", said(partly, judged_again(made_up(2, "random", 0.3), faster(1.2), tasks)))
+        self.assertEqual(report.best_table(report.Run(partly)).count("10.00"), 2, "a screening's time stands among confirmed ones")
+
+    def test_a_correct_rate_needs_a_verdict_and_is_not_rounded_to_all(self):
+        run = made_up(1, "grammar", 1.0, evaluations=1000)
+        for point in run["evaluations"][2:]:
+            point["outcome"] = "correct"
+        run["evaluations"][1]["outcome"] = "timeout"
+        self.assertEqual(report.correct_rate(report.Run(run)), "> 99 %")
+        self.assertEqual(report.correct_rate(report.Run({**run, "evaluations": run["evaluations"][:1]})), "-")
 
 
 class Verdict(unittest.TestCase):
@@ -110,6 +125,17 @@ class Verdict(unittest.TestCase):
         self.assertIn("<b>more</b> reward", text)
         self.assertIn("<b>neither more nor less</b>", said(seeds(3, "grammar", 0.5, 2), seeds(3, "random", 0.3, 2)))
 
+    def test_only_runs_that_differ_in_their_seeds_alone_are_averaged(self):
+        def trained(number, rate):
+            spec = {"seed": number, "digest": str(number), "algorithm": {"learning_rate": rate}}
+            return made_up(number, "grammar", 1) | {"spec": spec}
+
+        runs = [trained(1, 0.01), trained(2, 0.0001), trained(3, 0.01), made_up(4, "random", 0)]
+        text = report.page([report.Run(run) for run in runs], None)
+        self.assertIn("data-repetitions='[[0, 2], [1], [3]]'", text)
+        self.assertIn("This compares runs 1, 3 with run 4.", text)
+        self.assertIn("This compares run 2 with run 4.", text)
+
     def test_equal_policies_are_rarely_told_apart(self):
         told = sum("neither more nor less" not in said(made_up(1, "grammar", 0.3, seed=s),
                                                made_up(2, "random", 0.3, seed=s)) for s in range(12))
@@ -119,6 +145,10 @@ class Verdict(unittest.TestCase):
         text = said(made_up(1, "grammar", 9, device="cuda"), made_up(2, "random", 0))
         self.assertIn("not compared", text)
         self.assertNotIn("reward", text)
+
+    def test_rewards_of_different_functions_are_not_compared(self):
+        learned = {**made_up(1, "grammar", 9), "spec": {"reward": "speedup"}}
+        self.assertIn("not compared", said(learned, {**made_up(2, "random", 0), "spec": {"reward": "hybrid"}}))
 
     def test_unequal_budgets_are_named(self):
         self.assertIn("budgets differ", said(made_up(1, "grammar", 1, budget=480), made_up(2, "random", 0)))
@@ -190,13 +220,12 @@ class Page(unittest.TestCase):
         for i, row in enumerate(run["best"][:600]):
             row["confirmation"]["outcome"] = faster(0.701 + i / 1000)
         run["best"][599]["confirmation"]["outcome"] = {"wrong_output": {}}
+        for row in run["best"][:499] + run["best"][599:]:
+            row["trimmed"] = True
         text = self.draw(run)
         self.assertEqual(re.findall(r"<td>starter/big(\d+)</td>", text), [str(i) for i in range(598, 498, -1)])
         self.assertIn("Of 601 evaluated tasks, 599 have a correct kernel and 599 have a confirmed one", text)
         self.assertIn("median is 1.000x", text)
-        trimmed = trimming.trim_run(run)["best"]
-        self.assertEqual(list(map(trimming.standing, trimmed)), list(map(trimming.standing, run["best"])))
-        self.assertEqual(sum("<kernel>" in row["candidate"] for row in trimmed), 100)
 
     def test_a_page_that_cannot_be_written_leaves_the_old_one(self):
         with tempfile.TemporaryDirectory() as folder:
@@ -228,6 +257,17 @@ class OneFile(unittest.TestCase):
         self.assertEqual(json.loads(data), runs)
         self.assertNotIn("<", data)
         self.assertEqual(script, r'say("\x3c/script>", 1<2)')
+
+    def test_the_files_of_runs_are_embedded_as_their_values_would_be(self):
+        runs = [{"candidate": "<!--</SCRIPT>µ" * 100_000}, {"candidate": "</title>"}]
+        with tempfile.TemporaryDirectory() as folder:
+            *paths, output = (pathlib.Path(folder, name) for name in ("1.json", "2.json", "out.html"))
+            for path, run in zip(paths, runs):
+                path.write_text(json.dumps(run, ensure_ascii=False), encoding="utf-8")
+            self.assertEqual(one_file.save(one_file.document("report", "", "summary"), output, paths), 0)
+            [data] = re.findall("id=saved>(.*?)</script>.*summary", output.read_text("utf-8"), re.I)
+        self.assertEqual(json.loads(data), runs)
+        self.assertNotIn("<", data)
 
 
 class Resampling(unittest.TestCase):

@@ -8,7 +8,7 @@ import pytest
 from conftest import ROOT
 
 import warpsmith
-from warpsmith import run_data
+from warpsmith import run_pages
 from warpsmith.prompts import prompt_of
 
 
@@ -34,6 +34,33 @@ def test_samples_come_in_pages(client, monkeypatch):
     assert len(whole) == 4 and list(client.samples(1, newest_first=True)) == whole[::-1]
     with pytest.raises(warpsmith.Refused, match="wrong_output"):
         next(client.samples(1, outcome="wrong"))
+
+
+@pytest.mark.parametrize(("page", "requests"), [(0, 2), (3, 4)])
+def test_records_come_in_pages_and_equal_the_single_evaluations(client, monkeypatch, page, requests):
+    request, paths = client.request, []
+
+    def counted(method, path, params):
+        paths.append(path)
+        return request(method, path, params={**params, "count": page})
+
+    monkeypatch.setattr(client, "request", counted)
+    found = list(warpsmith.records(client, 1))
+    assert len(paths) == requests
+    for number, (record, point) in enumerate(zip(found, request("GET", "/v1/runs/1/history")["evaluations"], strict=True), 1):
+        assert record == warpsmith.Record(run=1, number=number, reward=point["reward"], turn=point["turn"],
+                                          policy_step=point["step"], **request("GET", f"/v1/runs/1/evaluations/{number}"))
+    assert len({id(record.task["inputs"]) for record in found}) == len(found), "records share a task"
+    with pytest.raises(warpsmith.Refused, match="no run 9"):
+        next(warpsmith.records(client, 9))
+
+
+@pytest.mark.parametrize("page", [3, 4])
+def test_a_history_comes_in_pages(client, monkeypatch, page):
+    whole = client.request("GET", "/v1/runs/1/history")
+    monkeypatch.setattr(run_pages, "POINTS_PER_PAGE", page)
+    assert run_pages.history(client, 1) == whole
+    assert run_pages.history(client, 1, first=2)["evaluations"] == whole["evaluations"][2:]
 
 
 def test_the_files_of_the_readme(client, tmp_path, monkeypatch):
@@ -71,9 +98,9 @@ def test_a_conversation_asks_for_the_form_of_its_answer(client, form, triton, as
 
 
 def test_a_masked_turn_has_no_reward(client, tmp_path, monkeypatch):
-    judged = run_data.retained_evaluation(client, 1, 1)
+    [judged] = run_pages.retained_evaluations(client, 1, 1)
     judged["evaluation"]["outcome"] = {"infrastructure": {"kind": "worker_lost"}}
-    monkeypatch.setattr(run_data, "retained_evaluation", lambda *_: judged)
+    monkeypatch.setattr(run_pages, "retained_evaluations", lambda *_: [judged])
     record = next(warpsmith.records(client, 1))
     assert math.isnan(record.reward)
     warpsmith.to_jsonl(tmp_path / "run.jsonl", [record])

@@ -65,7 +65,7 @@ def test_the_validation_table_has_intervals_and_shows_rounds_without_them(monkey
         "status": {"name": "rl"},
         "validations": [earlier, {**earlier, "version": {"step": 9}, "estimates": estimates}],
     }
-    client = SimpleNamespace(request=lambda method, path: history)
+    client = SimpleNamespace(request=lambda method, path, params: history)
     monkeypatch.setattr(warpsmith.scores, "Client", lambda: contextlib.nullcontext(client))
     monkeypatch.setattr(sys, "argv", ["scores", "--validation", "1"])
     assert warpsmith.scores.main() == 0

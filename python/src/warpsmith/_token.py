@@ -18,12 +18,17 @@ Token = str | Callable[[], str] | None
 """A function is called for the first request, and again after each status 401."""
 
 _COMMAND_TIMEOUT_S = 60
+_MAX_FILE_BYTES = 64 << 10
 
 
 def _read_file(path: str) -> str:
     try:
-        return pathlib.Path(path).read_text(encoding="utf-8")
-    except (OSError, UnicodeError) as error:
+        with pathlib.Path(path).open("rb") as file:
+            data = file.read(_MAX_FILE_BYTES + 1)
+        if len(data) > _MAX_FILE_BYTES:
+            raise ValueError(f"{path} is larger than {_MAX_FILE_BYTES} bytes")
+        return data.decode()
+    except (OSError, ValueError) as error:
         raise WarpsmithError(f"WARPSMITH_TOKEN_FILE: {error}") from None
 
 

@@ -288,11 +288,15 @@ class Client:
 
     def samples(self, run: int, *, task: str | None = None, outcome: str | None = None, fate: str | None = None,
                 step: int | None = None, group: int | None = None, conversations: bool = False,
-                newest_first: bool = False) -> Iterator[dict[str, Any]]:
+                newest_first: bool = False, suite: str | None = None, turn: int | None = None, cheated: bool = False,
+                cut_off: bool = False, group_without_gradient: bool = False) -> Iterator[dict[str, Any]]:
         """Yields the run's finished episodes that pass all filters. Each has its `fate`, and `turns` with their rewards
-        and advantages. With `conversations`, it also has its `messages`."""
+        and advantages. With `conversations`, it also has its `messages`. One turn must pass `outcome`, `cheated`,
+        `cut_off` and `turn`, which counts the evaluated turns from 0."""
         filters = {"task": task, "outcome": outcome, "fate": fate, "step": step, "group": group,
-                   "conversations": int(conversations), "newest_first": int(newest_first)}
+                   "conversations": int(conversations), "newest_first": int(newest_first), "suite": suite,
+                   "turn": turn, "cheated": int(cheated), "cut_off": int(cut_off),
+                   "group_without_gradient": int(group_without_gradient)}
         params = {name: value for name, value in filters.items() if value is not None}
         while True:
             page = self.request("GET", f"/v1/runs/{run}/samples", params=params)
@@ -310,13 +314,13 @@ class Client:
     def champion(self, run: int, task: str) -> dict[str, Any]:
         """The best kernel of one task with all that belongs to it: `candidate`, `evaluation`, `task`, and its
         `confirmation` or None. `load_kernel` makes a function of it."""
-        rows = self.champions(run)
+        rows = self.request("GET", f"/v1/runs/{run}/champions", params={"task": task, "count": 1})["rows"]
         for row in rows:
             again = (row["confirmation"] or row["evaluation"])["outcome"]  # one that failed then is none
             if row["task"] == task and row["candidate"] and again.keys() & {"correct", "infrastructure"}:
                 judged = self.request("GET", f"/v1/runs/{run}/evaluations/{row['number']}")
                 return {**judged, "confirmation": row["confirmation"]}
-        ids = [row["task"] for row in rows]
+        ids = [row["task"] for row in (rows or self.champions(run))]
         raise LookupError(f"run {run} has no correct kernel of {task}{'' if task in ids else _suggestion(task, ids)}")
 
 

@@ -14,9 +14,9 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from typing import Any
 
+from warpsmith import run_pages
 from warpsmith.client import Client
 from warpsmith.errors import WarpsmithError
-from warpsmith.run_data import retained_evaluation
 
 # The grammar lists its choices after the launch plan, as in `// vec=4 threads=256`. A model that
 # learned to write this comment would spend tokens on it for nothing.
@@ -25,23 +25,21 @@ _SLOTS_COMMENT = re.compile(r"(?<=^\*/\n)//(?: \w+=\S+){2,}\n", re.MULTILINE)
 
 def _episodes(client: Client, run: int) -> Iterator[tuple[str, tuple[str, ...]]]:
     """Yields the task and the kernels of each episode that has a correct kernel."""
-    points = client.request("GET", f"/v1/runs/{run}/history")["evaluations"]
+    points = run_pages.history(client, run)["evaluations"]
+    # A reply without a kernel has an empty candidate, and a refused one counts as such.
+    sources = {
+        one["number"] - 1: "" if (one["generation"] or {}).get("refusal") else one["candidate"]
+        for one in run_pages.retained_evaluations(client, run, len(points))
+    }
     turns: dict[tuple[str, int, int], dict[int, int]] = defaultdict(dict)
     for index, point in enumerate(points):
         turns[point["task"], point["group"], point["episode"]][point["turn"]] = index
     for (task, _, _), by_turn in turns.items():
         indices = [by_turn[turn] for turn in sorted(by_turn)]
-        if any(points[index]["outcome"] == "correct" for index in indices):
-            judged = [retained_evaluation(client, run, index + 1) for index in indices]
-            if None in judged:
-                continue
-            sources = (
-                each["candidate"]
-                for each in judged
-                if not (each.get("generation") or {}).get("refusal")
-            )
-            # A reply without a kernel has an empty candidate.
-            yield task, tuple(_SLOTS_COMMENT.sub("", one, 1) for one in sources if one.strip())
+        is_retained = all(index in sources for index in indices)
+        if is_retained and any(points[index]["outcome"] == "correct" for index in indices):
+            kernels = (sources[index] for index in indices)
+            yield task, tuple(_SLOTS_COMMENT.sub("", one, 1) for one in kernels if one.strip())
 
 
 def demonstrations(client: Client, runs: Iterable[int]) -> Iterator[dict[str, Any]]:

@@ -15,6 +15,9 @@ from typing import Any
 import uvicorn
 from mcp.server import MCPServer
 from mcp.server.mcpserver.exceptions import ResourceError
+from starlette.datastructures import Headers
+from starlette.responses import PlainTextResponse
+from starlette.types import ASGIApp, Receive, Scope, Send
 
 from warpsmith.client import Client
 from warpsmith.errors import WarpsmithError
@@ -31,6 +34,7 @@ Read `how_to_write` before the first kernel, and list the tasks with `tasks`. Th
 that it reports, and call it again. `profile` shows the bottleneck of a correct kernel. `baseline` gives the times
 to beat, and `inductor` and `generate` give code to start from.""")
 program = "warpsmith"
+_MAX_HTTP_BYTES = 4 << 20
 _pending = PendingEvaluations()
 
 
@@ -185,6 +189,15 @@ def write_kernel(task: str) -> str:
             "Check each version with the tool `evaluate`, and continue from the fastest correct one.")
 
 
+def with_size_limit(app: ASGIApp) -> ASGIApp:
+    """Refuses a long message before the SDK does, whose refusal does not name the limit."""
+    async def limited(scope: Scope, receive: Receive, send: Send) -> None:
+        too_long = scope["type"] == "http" and int(Headers(scope=scope).get("content-length", 0)) > _MAX_HTTP_BYTES
+        refusal = f"a message may have {_MAX_HTTP_BYTES >> 20} MiB; pass a file's path instead of its contents"
+        await (PlainTextResponse(refusal, 413) if too_long else app)(scope, receive, send)
+    return limited
+
+
 def main() -> None:
     global program
     parser = argparse.ArgumentParser(description=__doc__)
@@ -197,7 +210,7 @@ def main() -> None:
     if given.http is None:
         server.run()
     else:
-        app = owner_only(server.streamable_http_app())
+        app = owner_only(with_size_limit(server.streamable_http_app(max_request_body_size=_MAX_HTTP_BYTES)))
         uvicorn.run(app, host="127.0.0.1", port=given.http, log_level="warning")
 
 

@@ -6,14 +6,13 @@ import json
 import math
 import os
 import pathlib
-import warnings
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from pydantic import BaseModel, field_serializer
 
+from warpsmith import run_pages
 from warpsmith.client import Client
-from warpsmith.errors import Refused
 from warpsmith.execution.triton_file import uses_triton
 from warpsmith.prompts import FORMS, Message, prompt_of
 
@@ -60,27 +59,14 @@ class Record(BaseModel):
         return {"messages": [*prompt_of(self.task, self.evaluation["device"], form=form), answer]}
 
 
-def retained_evaluation(client: Client, run: int, number: int) -> Any:
-    """Returns a run's evaluation. Warns and returns None if the store's size limit has deleted its steps."""
-    try:
-        return client.request("GET", f"/v1/runs/{run}/evaluations/{number}")
-    except Refused as error:
-        if error.status != 404 or "keep_store_mb" not in str(error):
-            raise
-    warnings.warn(f"run {run}: skipping episodes that the store's size limit has deleted", stacklevel=2)
-    return None
-
-
 def records(client: Client, run: int) -> Iterator[Record]:
-    """All of a run, in the order in which they were judged; each is fetched when it is asked for."""
-    history = client.request("GET", f"/v1/runs/{run}/history")
-    form = history["spec"]["policy_settings"].get("form", "plan")
-    for number, point in enumerate(history["evaluations"], 1):
-        if (judged := retained_evaluation(client, run, number)) is None:
-            continue
+    """Yields the evaluations that the run has so far, in their order. It fetches a page at a time."""
+    head = run_pages.history_head(client, run)
+    form = head["spec"]["policy_settings"].get("form", "plan")
+    for judged in run_pages.retained_evaluations(client, run, head["status"]["finished_evaluations"]):
+        point = judged["point"]
         reward = math.nan if "infrastructure" in judged["evaluation"]["outcome"] else point["reward"]
-        yield Record(run=run, number=number, reward=reward, turn=point["turn"], policy_step=point["step"],
-                     asked_form=form, **judged)
+        yield Record(run=run, reward=reward, turn=point["turn"], policy_step=point["step"], asked_form=form, **judged)
 
 
 def to_jsonl(path: str | os.PathLike[str], rows: Iterable[BaseModel | Mapping[str, Any]]) -> None:

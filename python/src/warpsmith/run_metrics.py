@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
+from warpsmith import run_pages
 from warpsmith.client import Client
 from warpsmith.errors import Unavailable, WarpsmithError
 from warpsmith.scores import scores_of
@@ -120,10 +121,8 @@ class RunCurves(abc.ABC):
         return self._ended.issuperset(runs)
 
     def _export(self, run: int) -> None:
-        path = f"/v1/runs/{run}/history"
-        # Only the first page has the step reports.
-        history = self._client.request("GET", path, params={"count": 1})
-        page = self._client.request("GET", path, params={"first": self._begin(history)})
+        history = run_pages.history_head(self._client, run)
+        page = run_pages.history(self._client, run, self._begin(history))
         points = [
             *_training_points(history),
             *_throughput_points(history),

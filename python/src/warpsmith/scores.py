@@ -16,6 +16,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from warpsmith import run_pages
 from warpsmith.client import Client
 from warpsmith.errors import WarpsmithError
 
@@ -79,7 +80,7 @@ def scores_of(points: Iterable[Mapping[str, Any]], k: int = 1, p: float = 1.0) -
 
 
 def _row(client: Client, run: int, k: int, p: float) -> list[str]:
-    history = client.request("GET", f"/v1/runs/{run}/history")
+    history = run_pages.history(client, run)
     scores = scores_of(history["evaluations"], k, p)
     # The coordinator notes there if a budget has ended the run before its last task.
     if problem := history["status"].get("problem"):
@@ -127,7 +128,7 @@ def _by_episode(one: Mapping[str, Any], name: str) -> Mapping[str, Any] | None:
 
 
 def _validation_rows(client: Client, run: int) -> list[list[str]]:
-    history = client.request("GET", f"/v1/runs/{run}/history")
+    history = run_pages.history_head(client, run)
     if not (rounds := history.get("validations")):
         raise ValueError(f"run {run} has no complete validation round")
     return [

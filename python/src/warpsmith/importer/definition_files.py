@@ -62,7 +62,7 @@ def _number(text: str) -> float:
 def _parsed(text: str, what: str) -> Any:
     try:
         return json.loads(text, parse_float=_number)
-    except ValueError as error:
+    except (ValueError, RecursionError) as error:
         raise Unusable("no definition", f"{what} is not JSON: {error}") from None
 
 

@@ -22,6 +22,7 @@ from typing import Any
 from warpsmith import installation
 from warpsmith.importer import sandbox
 from warpsmith.importer.problem import Unusable
+from warpsmith.importer.suite_limits import check_suite_limits
 
 _FIELDS = ("reference", "reference64")
 _STRING_OR_COMMENT = re.compile(
@@ -135,12 +136,14 @@ def _request(task: Mapping[str, Any], fields: list[str]) -> dict[str, Any]:
 def _entries(node: Any) -> list[tuple[Any, Any]]:
     """Returns the entries of a YAML map, with its merge keys (`<<`) expanded."""
     entries = [(key, value) for key, value in node.value if key.value != "<<"]
+    own = {str(key.value) for key, _ in entries}
     for merged in (value for key, value in node.value if key.value == "<<"):
         for base in merged.value if merged.id == "sequence" else [merged]:
             if base.id != "mapping":
                 raise ValueError(f"line {base.start_mark.line + 1}: `<<` takes a map")
-            own = [key.value for key, _ in entries]
-            entries += [(key, value) for key, value in _entries(base) if key.value not in own]
+            added = [(key, value) for key, value in _entries(base) if str(key.value) not in own]
+            own.update(str(key.value) for key, _ in added)
+            entries += added
     return entries
 
 
@@ -184,7 +187,8 @@ def lowered_suite(text: str, library: str | None = None) -> str:
     """Returns a suite whose references are all TorchScript. This executes the Python ones.
 
     A suite without any is returned unchanged, and so is one that is not valid YAML, which the
-    suite reader then reports. Raises ValueError if a reference cannot be lowered.
+    suite reader then reports. Raises ValueError if a reference cannot be lowered, or if the suite
+    exceeds a limit.
     """
     # Most suites are recognized without parsing their YAML, which takes seconds for a large one.
     blocks = [block for _, block in _BLOCK_REFERENCE.findall(text)]
@@ -194,8 +198,10 @@ def lowered_suite(text: str, library: str | None = None) -> str:
         return text  # The gateway's refusal names the remedy.
     import yaml
 
+    loader = getattr(yaml, "CBaseLoader", yaml.BaseLoader)
     try:
-        root = yaml.compose(text, Loader=getattr(yaml, "CBaseLoader", yaml.BaseLoader))
+        check_suite_limits(yaml.parse(text, Loader=loader), len(text.encode(errors="replace")))
+        root = yaml.compose(text, Loader=loader)
     except yaml.YAMLError:
         return text
     entries = root.value if isinstance(root, yaml.MappingNode) else []

@@ -6,6 +6,8 @@ import io
 import json
 import pathlib
 
+_MAX_FILE_BYTES = 128 << 20  # No input may be larger than a suite.
+
 
 def decode_source(data: bytes) -> str:
     """Returns the text without a byte order mark, and with a line feed at the end of each line.
@@ -17,5 +19,9 @@ def decode_source(data: bytes) -> str:
 
 
 def read_source(path: pathlib.Path) -> str:
-    """Returns `decode_source` of a file's bytes."""
-    return decode_source(path.read_bytes())
+    """Returns `decode_source` of a file's bytes. Raises ValueError if the file is too large."""
+    with path.open("rb") as file:
+        data = file.read(_MAX_FILE_BYTES + 1)
+    if len(data) > _MAX_FILE_BYTES:
+        raise ValueError(f"{path}: more than {_MAX_FILE_BYTES} bytes")
+    return decode_source(data)

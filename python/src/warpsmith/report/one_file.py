@@ -39,12 +39,27 @@ def document(title, web_page, body):
             f"<title>{title}</title>{web_page}<body><main><h1>{title}</h1>{body}</main></body></html>\n")
 
 
-def save(text, output):
-    """The exit status."""
+def write_runs(paths, file):
+    """Writes the element that `head` would make of the runs in these JSON files, without loading them."""
+    file.write("<script type=application/json id=saved>")
+    for index, path in enumerate(paths):
+        file.write("," if index else "[")
+        with open(path, encoding="utf-8") as run:
+            while piece := run.read(1 << 20):
+                file.write(piece.replace("<", "\\u003c"))
+    file.write("]</script>")
+
+
+def save(text, output, run_files=()):
+    """Returns the exit status. The runs in `run_files` are embedded after the title of the document `text`."""
+    before, title_end, after = text.partition("</title>")
     fresh = f"{output}.tmp-{os.getpid()}"  # the page of yesterday stays until today's is whole
     try:
         with open(fresh, "w", encoding="utf-8") as file:
-            file.write(text)
+            file.write(before + title_end)
+            if run_files:
+                write_runs(run_files, file)
+            file.write(after)
         os.replace(fresh, output)
     except OSError as error:
         with contextlib.suppress(OSError):

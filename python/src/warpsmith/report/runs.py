@@ -3,8 +3,8 @@
     python -m warpsmith.report.runs -o report.html run-1.json [run-2.json ...]
 
 Each file is what `warpsmith report` fetched: {"status", "evaluations", "steps", "best", "episodes"}, and for a
-validated run "validations" and "validation_examples". Runs of one name and policy are taken for repetitions with other
-seeds, and drawn as one. Figures of different device kinds are never compared. Exit status: as `warpsmith report`.
+validated run "validations" and "validation_examples". Runs whose "spec" differs only in the seed are
+repetitions, and are drawn as one. Figures of different device kinds are never compared. Exit status: as `warpsmith report`.
 """
 import argparse
 import gc
@@ -14,8 +14,8 @@ import math
 import sys
 
 from warpsmith.report import one_file
+from warpsmith.report.listing import listed_rows, standing
 from warpsmith.report.result import device_text, missing_result, validation_result
-from warpsmith.report.trimming import listed_rows, standing, trim_run
 from warpsmith.report.validation import validation_table
 
 try:
@@ -28,6 +28,7 @@ except ImportError as lacking:
     sys.exit(one_file.MISSING)
 
 BOOTSTRAPS = 4000
+NO_BUDGET = 10**9  # A run with only a budget of steps has this many evaluations.
 FEW_RUNS = 3  # below it nothing is known of how much a seed matters
 STYLE = """
 body{font:16px/1.5 system-ui,sans-serif;max-width:62rem;margin:2rem auto;padding:0 1rem;color:#222}
@@ -54,7 +55,7 @@ class Run:
         self.listed = numbers(listed_rows(data["best"]))
         self.standings = [standing(row) for row in data["best"]]
         self.status = numbers(data["status"])
-        self.best = numbers(data["best"])
+        self.best = data["best"]
         self.validations = numbers(data.get("validations", []))
         self.spec = data.get("spec") or {}
         self.points = [numbers(p) if None in p.values() else p for p in data["evaluations"]]
@@ -118,6 +119,12 @@ def confirmation_of(row):
     return confirmation if isinstance(confirmation, dict) else None
 
 
+def is_confirmed(run):
+    """Returns whether the best kernel of every task has been evaluated again. The figures of only some tasks would mislead."""
+    kernels = [row for row in run.best if row["candidate"]]
+    return bool(kernels) and all(confirmation_of(row) for row in kernels)
+
+
 def best_speedups(run):
     """By task, of the best kernels: as judged again; None where a machine's trouble left that out."""
     found = {}
@@ -141,7 +148,7 @@ def best_ratio(learned, random):
         return found
 
     sides = [[best_speedups(run) for run in runs] for runs in (learned, random)]
-    confirmed = all(best for side in sides for best in side)
+    confirmed = all(is_confirmed(run) for run in learned + random)
     if not confirmed:
         sides = [[screened(run) for run in runs] for runs in (learned, random)]
     every = [best for side in sides for best in side]
@@ -159,11 +166,18 @@ def counted(runs):
     return f"{len(runs)} run{'s' if len(runs) > 1 else ''}"
 
 
+def numbered(runs):
+    return f"run{'s' if len(runs) > 1 else ''} {', '.join(str(run.status['run']) for run in runs)}"
+
+
 def verdict(learned, random):
     """What was compared, and what came of it, in plain words. Both are runs that differ in their seeds alone."""
     if learned[0].device != random[0].device:
         return (f"<p>{e(learned[0].title)} and {e(random[0].title)} ran on different kinds of device: their "
                 "figures are not compared.</p>")
+    if len({run.spec.get("reward_formula") or run.spec.get("reward") for run in learned + random}) > 1:
+        return (f"<p>{e(learned[0].title)} and {e(random[0].title)} have different reward functions, so they "
+                "are not compared.</p>")
     reward = reward_difference(learned, random)
     if reward is None:
         return "<p>There are too few evaluations of common tasks to compare the policies.</p>"
@@ -185,9 +199,11 @@ def verdict(learned, random):
             f"{low:.3f} to {high:.3f}).")
     if min(len(learned), len(random)) < FEW_RUNS:
         texts.append("With so few runs, another seed may give a different result.")
-    budgets = sorted({run.status["budget_evaluations"] for run in learned + random})
+    budgets = sorted({len(run.points) if run.status.get("budget_steps") else run.status["budget_evaluations"]
+                      for run in learned + random})
     if len(budgets) > 1:
         texts.append(f"The budgets differ ({budgets[0]} to {budgets[-1]} evaluations), so the comparison is not fair.")
+    texts.append(f"This compares {numbered(learned)} with {numbered(random)}.")
     return f"<p class=verdict>{' '.join(texts)}</p>"
 
 
@@ -195,11 +211,19 @@ def devices(runs):
     return ", ".join(sorted({run.device for run in runs}))
 
 
+def experiment(run):
+    """Returns a text that is equal for runs whose stored settings differ only in their seeds."""
+    settings = {name: value for name, value in run.spec.items() if name not in ("seed", "digest")}
+    # This list names `seed` if the run file has none.
+    settings["unset_sampling"] = [name for name in settings.get("unset_sampling", []) if name != "seed"]
+    return json.dumps([run.status["name"], run.status["policy"], run.device, settings], sort_keys=True)
+
+
 def repetitions(runs):
-    """Lists of runs that differ in their seeds alone, as far as their names tell."""
+    """Lists of runs that differ in their seeds alone."""
     found = {}
     for run in runs:
-        found.setdefault((run.status["name"], run.status["policy"], run.device), []).append(run)
+        found.setdefault(experiment(run), []).append(run)
     return list(found.values())
 
 
@@ -210,10 +234,14 @@ def e(text):
     return html.escape(str(text))
 
 
+def over_eager(measurements):
+    """Returns the measurements behind a kernel's speed-up."""
+    return [m for m in measurements if m.get("baseline", "eager") == "eager"] or measurements
+
+
 def interval(measurements):
     """Geometric means of the ends over all cases, as the speed-up is of their middles."""
-    first = measurements[0].get("baseline")
-    cases = [m for m in measurements if m.get("baseline") == first]
+    cases = over_eager(measurements)
     low, high = (math.prod(m[end] for m in cases) ** (1 / len(cases)) for end in ("speedup_low", "speedup_high"))
     return f"{low:.3f}&ndash;{high:.3f}"
 
@@ -226,6 +254,8 @@ def timed(evaluation):
 
 def best_table(run):
     rows, sources = [], []
+    # All times of the table come from confirmations, or all from screenings, so that they can be compared.
+    times = "confirmed" if any(confirmation_of(row) for row in run.listed) else "screened"
     for row in run.listed:
         outcomes = {o["outcome"]: o["count"] for o in row["outcomes"]}
         judged = sum(n for name, n in outcomes.items() if name != "infrastructure")
@@ -235,17 +265,20 @@ def best_table(run):
         if row["candidate"] and timed(screened):
             confirmed = confirmation and timed(confirmation)
             evaluation, found = (confirmation, confirmed) if confirmed else (screened, timed(screened))
-            m = found["measurements"][0]
+            m = over_eager(found["measurements"])[0]
             dims = ", ".join(f"{k}={v}" for k, v in m["timed_case"]["dims"].items())
             if confirmed:
                 cells += [f"<td class=n>{found['speedup']:.3f}x</td>", f"<td class=n>{interval(found['measurements'])}</td>"]
             else:
                 why = next(iter(confirmation["outcome"])).replace("_", " ") if confirmation else "not yet"
                 cells += [f"<td class=n>{e(why)}</td>", "<td></td>"]
-            cells += [f"<td class=n>{timed(screened)['speedup']:.3f}x</td>",
-                      f"<td class=n>{m['candidate_us']:.2f}</td>", f"<td class=n>{m['baseline_us']:.2f}</td>",
-                      f"<td>{e(m['comparison'])}</td>", f"<td>{e(dims)}</td>",
-                      f"<td>{e(evaluation['device']['name'])} ({e(evaluation['device']['kind'])})</td>"]
+            cells.append(f"<td class=n>{timed(screened)['speedup']:.3f}x</td>")
+            if confirmed or times == "screened":
+                cells += [f"<td>{e(dims)}</td>", f"<td class=n>{m['candidate_us']:.2f}</td>",
+                          f"<td class=n>{m['baseline_us']:.2f}</td>", f"<td>{e(m['comparison'])}</td>"]
+            else:
+                cells += ["<td></td>"] * 4
+            cells.append(f"<td>{e(evaluation['device']['name'])} ({e(evaluation['device']['kind'])})</td>")
         else:
             cells += ["<td class=n>none</td>"] + ["<td></td>"] * 7
         rows.append(f"<tr>{''.join(cells)}</tr>")
@@ -255,8 +288,8 @@ def best_table(run):
             sources.append(f"<details><summary>{e(row['task'] + library)}</summary><pre tabindex=0>{e(row['candidate'])}</pre>"
                            "</details>")
     head = "".join(f"<th class={c}>{t}</th>" for t, c in [
-        ("task", "t"), ("correct", "n"), ("speed-up", "n"), ("interval", "n"), ("screened", "n"),
-        ("candidate µs", "n"), ("baseline µs", "n"), ("comparison", "t"), ("case", "t"), ("device", "t")])
+        ("task", "t"), ("correct", "n"), ("confirmed speed-up", "n"), ("interval", "n"), ("screened speed-up", "n"),
+        ("first case", "t"), (f"its {times} µs", "n"), ("eager's µs", "n"), ("its comparison", "t"), ("device", "t")])
     return f"<div class=wide tabindex=0><table><tr>{head}</tr>{''.join(rows)}</table></div>{''.join(sources)}"
 
 
@@ -264,7 +297,7 @@ def coverage(run):
     """Returns a paragraph about all tasks if the table lists only some of them."""
     if len(run.listed) == len(run.best):
         return ""
-    confirmed = [speedup for is_confirmed, speedup in run.standings if is_confirmed and speedup > 0]
+    confirmed = [speedup for again, speedup in run.standings if again and speedup > 0]
     text = (f"Of {len(run.best):,} evaluated tasks, {sum(speedup > 0 for _, speedup in run.standings):,} have a "
             f"correct kernel and {len(confirmed):,} have a confirmed one.")
     if confirmed:
@@ -275,29 +308,54 @@ def coverage(run):
             f"<code>warpsmith best {run.status['run']} --export DIR</code> writes every kernel.</p>")
 
 
-def headline(run):
-    """Returns the highest confirmed speed-up, or else the highest screened one, with its label."""
-    confirmed = [(found["speedup"], row["task"]) for row in run.best
-                 if confirmation_of(row) and (found := timed(confirmation_of(row)))]
-    screened = [(found["speedup"], row["task"]) for row in run.best
-                if row["candidate"] and (found := timed(row["evaluation"]))]
-    if not confirmed and not screened:
-        return "none"
-    speedup, task = max(confirmed or screened)
-    return f"{speedup:.3f}x {'confirmed' if confirmed else 'screened'} on {task}"
+def fastest(evaluations):
+    """Returns the highest speed-up of (task, evaluation) pairs with its task."""
+    speedups = [(found["speedup"] or 0, task) for task, evaluation in evaluations if (found := timed(evaluation))]
+    return "{:.3f}x on {}".format(*max(speedups)) if speedups else "none"
+
+
+def best_screened(run):
+    return fastest((row["task"], row["evaluation"]) for row in run.best if row["candidate"])
+
+
+def best_confirmed(run):
+    kernels = [row for row in run.best if row["candidate"]]
+    again = [(row["task"], found) for row in kernels if (found := confirmation_of(row))]
+    verdicts = sum("infrastructure" not in found["outcome"] for _, found in again)
+    covered = f"{verdicts} of {len(kernels)} tasks evaluated again"
+    if verdicts == len(kernels):
+        return fastest(again)
+    return f"{fastest(again)}, {covered}" if verdicts and is_confirmed(run) else covered
+
+
+def correct_rate(run):
+    """Rounding never turns some into none, or most into all."""
+    correct, judged = sum(p["outcome"] == "correct" for p in run.rewarded), len(run.rewarded)
+    if judged == 0:
+        return "-"
+    if 0 < correct < judged and not 0.005 < correct / judged < 0.995:
+        return "< 1 %" if 2 * correct < judged else "> 99 %"
+    return f"{100 * correct / judged:.0f} %"
+
+
+def budget(status):
+    """Returns the limits that end the run, each with its unit."""
+    counts_conversations = isinstance(status.get("conversations_trained"), int)
+    limits = [(status["budget_evaluations"], "conversations" if counts_conversations else "evaluations"),
+              (status.get("budget_steps", 0), "steps")]
+    return " or ".join(f"{limit:,} {unit}" for limit, unit in limits if 0 < limit < NO_BUDGET)
 
 
 def summary(run):
     s = run.status
-    judged = max(1, len(run.rewarded))
-    correct = sum(p["outcome"] == "correct" for p in run.rewarded)
     seconds = (s["ended_at_ms"] - s["started_at_ms"]) / 1000 if s["ended_at_ms"] else None
     took = f", {seconds:.0f} s" if seconds else ""
+    # The status also counts the evaluations of episodes that were given up.
+    masked = s.get("infrastructure_evaluations", len(run.points) - len(run.rewarded))
     return (f"<tr><td class=n>{s['run']}</td><td>{e(s['name'])}</td><td>{e(s['policy'])}</td>"
-            f"<td>{e(s['device'])}</td><td>{e(s['state'])}{took}</td><td>{e(headline(run))}</td>"
-            f"<td class=n>{len(run.points)}/{s['budget_evaluations']}</td>"
-            f"<td class=n>{100 * correct / judged:.0f} %</td>"
-            f"<td class=n>{len(run.points) - len(run.rewarded)}</td></tr>")
+            f"<td>{e(s['device'])}</td><td>{e(s['state'])}{took}</td>"
+            f"<td>{e(best_screened(run))}</td><td>{e(best_confirmed(run))}</td><td>{budget(s)}</td>"
+            f"<td class=n>{len(run.points):,}</td><td class=n>{e(correct_rate(run))}</td><td class=n>{masked:,}</td></tr>")
 
 
 def results(runs):
@@ -307,8 +365,7 @@ def results(runs):
     randoms = [group for group in groups if not group[0].learns]
     body = [validation_result(run.status, run.spec, run.validations, device_text(run.device, run.device_names),
                               run.title if len(runs) > 1 else "") for run in runs if run.validations]
-    if randoms:
-        body += [verdict(group, randoms[0]) for group in learned]
+    body += [verdict(group, control) for group in learned for control in randoms]
     return body + [missing_result(run.status, bool(randoms)) for run in runs if run.learns and not run.validations]
 
 
@@ -333,16 +390,18 @@ def page(runs, web_page):
     body += validation_section(runs, charts_note)
     body.append("<h2>Training tasks</h2>" if any(run.validations for run in runs) else "<h2>Runs</h2>")
     head = "".join(f"<th class={c}>{t}</th>" for t, c in [
-        ("run", "n"), ("name", "t"), ("policy", "t"), ("device", "t"), ("state", "t"), ("best speed-up", "t"),
-        ("evaluations", "n"), ("correct", "n"), ("masked", "n")])
+        ("run", "n"), ("name", "t"), ("policy", "t"), ("device", "t"), ("state", "t"), ("best screened speed-up", "t"),
+        ("best confirmed speed-up", "t"), ("budget", "t"), ("evaluations", "n"), ("correct", "n"), ("masked", "n")])
     body.append(f"<div class=wide tabindex=0><table><tr>{head}</tr>{''.join(summary(run) for run in runs)}</table></div>")
-    body.append(f"<div data-charts=all>{charts_note}</div>")
+    groups = [[runs.index(run) for run in group] for group in repetitions(runs)]
+    body.append(f"<div data-charts=all data-repetitions='{json.dumps(groups)}'>{charts_note}</div>")
     for index, run in enumerate(runs):
         body.append(f"<h2>{e(run.title)}</h2>")
         if web_page:
             body.append(f"<p><a href='#/runs/{run.status['run']}'>Its evaluations and episodes, turn by turn</a></p>")
         body.append(f"<div data-charts={index}></div>")
-        best = ["<p class=soft>The best correct kernel of each task. Its speed-up was measured from scratch "
+        best = ["<p class=soft>The best correct kernel of each task. Speed-ups are over eager PyTorch, as the geometric "
+                "mean of all timed cases. <i>Confirmed</i> was measured from scratch "
                 "once the run had ended; <i>screened</i> is the best of many short timings, which selected it and is "
                 "biased upward.</p>", coverage(run), best_table(run)]
         # The best kernels are the result of a run only if it has none on unseen tasks.
@@ -363,9 +422,9 @@ def main():
     runs = []
     for path in args.runs:
         with open(path, encoding="utf-8") as file:
-            runs.append(trim_run(json.load(file)))
-    web_page = one_file.head(runs)
-    status = one_file.save(page([Run(run) for run in runs], web_page), args.output)
+            runs.append(Run(json.load(file)))
+    web_page = one_file.head(None)
+    status = one_file.save(page(runs, web_page), args.output, args.runs if web_page else ())
     if status == 0 and not web_page:
         print(f"report: the page has no charts, because {one_file.NOT_BUILT}", file=sys.stderr)
     return status

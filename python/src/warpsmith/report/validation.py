@@ -68,7 +68,8 @@ def validation_table(rounds: Sequence[Round]) -> str:
     threshold = f"{rounds[0]['fast_threshold']:g}"
     notes = [
         "Speed-ups are geometric means over the correct kernels.",
-        f"fast_{threshold} is the share that is correct with a speed-up above {threshold}.",
+        f"fast_{threshold} is the share of episodes that have a correct kernel "
+        f"with a speed-up above {threshold}.",
     ]
     if any(estimate(scores, "gain") for scores in rounds):
         notes.append("The gain compares each task with itself in the first round.")
@@ -92,7 +93,10 @@ def validation_table(rounds: Sequence[Round]) -> str:
     if any(
         r["evaluations"] + r["masked_evaluations"] > r.get("episodes", math.inf) for r in rounds
     ):
-        notes.append("The figures of episodes count their best turns, and the others all turns.")
+        notes.append(
+            f"fast_{threshold} and the figures of episodes count each episode's best turn. "
+            "The other figures count all turns."
+        )
         figures += [
             ("episodes solved", "episode_correct_rate", percent),
             ("episodes over eager", "episode_speedup", times),
