@@ -81,6 +81,7 @@ def main():
         house.submit("grammar", 1_000_000, validated=True)
         await_("a run that learns", lambda: (house.status(binaries, "2") or {}).get("finished_evaluations", 0) > 600)
         look(address, "busy", pictures)
+        subprocess.run(["node", ROOT / "dashboard" / "browser" / "views.mjs", address, pictures], check=True)
 
         report = house.house / "report.html"
         done = house.command(binaries, "report", "1", "2", "-o", str(report))

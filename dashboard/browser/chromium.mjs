@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { chromium } from "playwright-core";
 
-export const kSizes = { phone: [390, 844], laptop: [1440, 900], wall: [2560, 1440] };
+export const kSizes = { phone: [390, 844], small: [1280, 800], laptop: [1440, 900], wall: [2560, 1440] };
 
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
@@ -39,4 +39,39 @@ export async function inspect(page, name) {
   await page.evaluate(axe);
   const { violations } = await page.evaluate(() => axe.run());
   assert.deepEqual(violations.map(({ id, nodes }) => [id, ...nodes.map((node) => node.html)]), [], name);
+}
+
+export const click = (page, name) => page.getByRole("button", { name, exact: true }).click();
+
+// Returns the texts of a table's column, which its head names.
+export const column = (page, caption, head) =>
+  page.getByRole("group", { name: caption }).evaluate((group, wanted) => {
+    const index = [...group.querySelectorAll("th")].findIndex((cell) => cell.textContent === wanted);
+    if (index < 0) throw new Error(`there is no column ${wanted}`);
+    return [...group.querySelectorAll("tbody tr:not(.row-note)")].map((row) => row.cells[index].innerText);
+  }, head);
+
+// The page then sees this status, and nothing newer. It must be called before the page is loaded.
+export const freezeCluster = (page, cluster) => page.route("**/v1/cluster", (route) => route.fulfill({ body: `event: answer\ndata: ${JSON.stringify(cluster)}\n\n` }));
+
+// Runs the steps that are named, or all of them. Each gets a fresh tab of 1280 by 800 pixels, and a function that inspects and photographs it.
+export async function runSteps(steps, names, folder) {
+  const browser = await launch();
+  try {
+    for (const name of names.length > 0 ? names : Object.keys(steps)) {
+      const began = performance.now();
+      const page = await open(browser, "small", "light");
+      const errors = [];
+      page.on("pageerror", (error) => errors.push(error));
+      await steps[name](page, async (picture) => {
+        await inspect(page, picture);
+        await page.screenshot({ path: `${folder}/${picture}.png` });
+      });
+      assert.deepEqual(errors, []);
+      await page.context().close();
+      console.log(`${name}: passed in ${((performance.now() - began) / 1000).toFixed(1)} s`);
+    }
+  } finally {
+    await browser.close();
+  }
 }

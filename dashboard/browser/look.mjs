@@ -4,12 +4,12 @@
 //
 // STATE: empty, busy, broken, full, or token: what the cluster is in, and so what the pages must say; report or leaderboard: ADDRESS is a file.
 import assert from "node:assert/strict";
-import { inspect, launch, open, until } from "./chromium.mjs";
+import { freezeCluster, inspect, launch, open, until } from "./chromium.mjs";
 
 const [address, state, folder, reader, operator] = process.argv.slice(2);
 const kSaid = {
   empty: { "": /Start one with/, runs: /No runs yet/, scores: /No scores yet/, jobs: /No evaluation job has finished/, leaderboards: /No kernel is confirmed/, workers: /No worker is connected/, submit: /Run file[^]*Suite/ },
-  busy: { "": /Recent runs[^]*grammar[^]*complete/, runs: /× screened[^]*complete[^]*× confirmed/, leaderboards: /starter\//, workers: /alive/, "runs/2": /pass@1[^]*fast_1.2[^]*Error bars[^]*Entropy[^]*Mean reward/,
+  busy: { "": /Recent runs[^]*grammar[^]*complete/, runs: /Best screened[^]*Best confirmed[^]*running[^]*×\s+starter\S+\s+–[^]*complete[^]*×\s+starter\S+\s+[\d.]+×\s+starter/, leaderboards: /starter\//, workers: /alive/, "runs/2": /pass@1[^]*fast_1.2[^]*Error bars[^]*Entropy[^]*Mean reward/,
     scores: /pass@1[^]*8 of 8/, jobs: /newest first[^]*starter\/swiglu\s+finished/ },
   broken: { "": /Needs attention[^]*Redis/, workers: /unresponsive/, "runs/5": /cuda/ },
   full: { "": /Redis\W+full[^]*worker-3\W+lost on node[^]*GPU hours/, workers: /Node\s+Version[^]*dead/ },
@@ -36,7 +36,7 @@ async function samples(page, name) {
   await page.keyboard.press("Enter");
   await until(page, /Advantage[^]*trained\s+1\s+\d\s+correct(\s+\S+){3}\s+[+-]\d/);
   const task = await page.locator("tbody td").nth(1).innerText();
-  await page.getByRole("searchbox", { name: "Task" }).fill(task);
+  await page.getByRole("combobox", { name: "Task" }).fill(task);
   await page.keyboard.press("Enter");
   await page.waitForFunction((wanted) => {
     const cells = [...document.querySelectorAll("tbody td:nth-child(2)")];
@@ -63,7 +63,7 @@ async function looks() {
       await until(page, /Turn 1:/);
       await visit(page, new URL(page.url()).hash.slice(2), `busy-episode-${size}-${scheme}`);
       await samples(page, `busy-samples-${size}-${scheme}`);
-      for (const [list, pattern] of [["scores", /Unusable problems[^]*fast_2[^]*finished/], ["jobs", /Candidate 1: correct[^]*__global__[^]*Candidate µs/]]) {
+      for (const [list, pattern] of [["scores", /Unusable problems[^]*fast_2[^]*starter\/swiglu\s+finished/], ["jobs", /Candidate 1: correct[^]*__global__[^]*Candidate µs/]]) {
         await page.goto(`${address}/#/${list}`);
         await until(page, kSaid.busy[list]);
         await page.locator("td a").first().click();
@@ -94,7 +94,7 @@ async function keyboard() {
   assert.equal(await focused(page), "Skip to content");
   await press("Enter");
   assert.equal(await focused(page), "Overview");
-  await press("Shift+Tab", "Shift+Tab", "Shift+Tab"); // the menu's last entries: Workers, Submit, API
+  await press("Shift+Tab", "Shift+Tab", "Shift+Tab", "Shift+Tab"); // the menu's last entries: Workers, Judge, Submit, API
   assert.equal(await focused(page), "Workers");
   await press("Enter");
   await page.waitForFunction(() => document.activeElement?.tagName === "H1" && document.activeElement.textContent === "Workers");
@@ -131,7 +131,7 @@ async function tokens() {
   await use(operator);
   await page.getByRole("button", { name: "Pause" }).waitFor();
   await press("Pause");
-  await until(page, /paused/);
+  await until(page, /It is paused/);
   await press("Resume");
   await page.getByRole("button", { name: "Pause" }).waitFor();
 
@@ -189,6 +189,9 @@ async function report() {
     await sees(/offline report[^]*On 3 unseen tasks[^]*random search[^]*Error bars[^]*(Median|Worst|Best) gain[^]*def reference[^]*__global__/, "summary");
     await page.getByText("other diagnostics").click();
     await sees(/Fraction correct[^]*Entropy[^]*Mean reward by task[^]*Outcomes/, "curves");
+    const data = await page.evaluate(() => document.getElementById("saved").textContent);
+    const last = JSON.parse(data)[1].steps.at(-1);
+    await until(page, new RegExp(`mean per turn[^]*step ${last.step}\\s+run 2: ${Number(last.mean_reward.toPrecision(4))}\\s`));
     assert.ok((await page.locator("#summary canvas").count()) >= 12);
     await page.getByRole("link", { name: "turn by turn" }).last().click();
     await sees(/Run 2[^]*pass@1[^]*Entropy[^]*Mean reward[^]*newest first/, "run");
@@ -229,7 +232,7 @@ async function gpus() {
   cluster.workers[0].lanes[0].gpu = gpu;
   cluster.workers[0].place = "gpu-node-17.cluster.example:/var/lib/warpsmith/worker";
   Object.assign(cluster.workers[0].devices[0], { name: "NVIDIA H100 80GB HBM3", toolkit: "CUDA 12.8, PyTorch 2.8.0+cu128", driver: "570.133.20" });
-  await page.route("**/v1/cluster", (route) => route.fulfill({ body: `event: answer\ndata: ${JSON.stringify(cluster)}\n\n` }));
+  await freezeCluster(page, cluster);
   await page.goto(address);
   await until(page, /thermal throttling at 91 °C/);
   await visit(page, "workers", "gpus-workers");

@@ -2,7 +2,7 @@
 //
 //   node shared_cluster.mjs ADDRESS tenants|submit FOLDER
 import assert from "node:assert/strict";
-import { inspect, launch, open, until } from "./chromium.mjs";
+import { click, freezeCluster, inspect, launch, open, until } from "./chromium.mjs";
 
 const [address, part, folder] = process.argv.slice(2);
 const browser = await launch();
@@ -32,8 +32,6 @@ async function photograph(page, name) {
   await page.screenshot({ path: `${folder}/shared-${name}.png`, fullPage: true });
 }
 
-const click = (page, name) => page.getByRole("button", { name, exact: true }).click();
-
 // No worker has a GPU, so the check waits, and the run stays active as run 3.
 async function skipsTheCheck(page) {
   await visit(page, "submit", /Run file/);
@@ -44,7 +42,7 @@ async function skipsTheCheck(page) {
   await photograph(page, "check-waits");
   await click(page, "Skip the check and submit");
   await until(page, /Run 3: first, tenant vision/);
-  await visit(page, "jobs", /example\/scaled_tanh\s+vision\s+cancelled/);
+  await visit(page, "jobs?queries=1", /example\/scaled_tanh\s+vision\s+cancelled/);
 }
 
 async function offersOnlyPermittedActions(page) {
@@ -94,7 +92,7 @@ async function showsDiscardsAndWarnings(page) {
     { safeguard: "backup_age", problem: "the newest backup is 3 h old", cause: "", remedy: "take one with `warpsmith backup`" },
     { safeguard: "standby", problem: "0 of 1 standby coordinators are connected", cause: "", remedy: "start the standby" },
   ];
-  await page.route("**/v1/cluster", (route) => route.fulfill({ body: `event: answer\ndata: ${JSON.stringify(cluster)}\n\n` }));
+  await freezeCluster(page, cluster);
   await page.goto(`${address}/#/runs/1`);
   await page.reload();
   await until(page, /by task[^]*mine\/activation\s+6\s+1\s+70 %\s+other tasks\s+0\s+3[^]*257 to 512\s+0\s+3\s+30 %\s+2,049 to 4,096/);
@@ -113,7 +111,7 @@ async function tenants() {
   await showsDiscardsAndWarnings(page);
 }
 
-// The page rejects the references that `warpsmith run` rejects, and its example runs to the end.
+// The page rejects the references that `warpsmith run` rejects.
 async function submit() {
   const page = await openAs("speech");
   page.setDefaultTimeout(900_000); // A real worker traces and compiles, which takes long on a busy machine.
@@ -128,11 +126,6 @@ async function submit() {
   }
   await photograph(page, "bad-reference");
   assert.equal((await get("runs")).length, runs);
-
-  await page.reload();
-  await click(page, "Submit");
-  await until(page, /first, tenant speech\s+State\s+complete[^]*× confirmed/);
-  await photograph(page, "example");
 }
 
 try {

@@ -1,4 +1,4 @@
-"""Tests the dashboard with two tenants that use the same names, and Submit with a real device."""
+"""Tests the dashboard with two tenants that use the same names, and its forms on a real device."""
 
 import os
 import pathlib
@@ -85,3 +85,6 @@ def check_shared_cluster(binaries: pathlib.Path, pictures: pathlib.Path) -> None
         cluster.device = "host"
         cluster.start(binaries, "worker-2")
         look("submit")
+        forms = pathlib.Path(__file__).with_name("forms.mjs")
+        worker = str(cluster.processes["worker-2"].pid)
+        subprocess.run(["node", forms, url, pictures, worker], check=True)

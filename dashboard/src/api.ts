@@ -1,6 +1,8 @@
 // Questions to the gateway, and what is followed while somebody looks.
 import { useEffect, useRef, useState } from "preact/hooks";
+import { forgetDrafts } from "./drafts";
 import { saved, savedAnswer, savedBoards, savedLeaderboard } from "./saved";
+import { Store } from "./store";
 
 export class Problem extends Error {
   constructor(
@@ -20,6 +22,7 @@ export const hasToken = () => sessionStorage.getItem(kToken) !== null;
 export function setToken(token: string) {
   if (token) sessionStorage.setItem(kToken, token);
   else sessionStorage.removeItem(kToken);
+  if (!token) forgetDrafts();
   location.reload();
 }
 
@@ -34,15 +37,50 @@ async function request(path: string, how: RequestInit, more: Record<string, stri
   throw new Problem(response.status, answer.title ?? `HTTP ${response.status}`, answer.detail ?? response.statusText);
 }
 
-async function ask<T>(path: string, signal: AbortSignal): Promise<T> {
-  if (!saved) return (await request(path, { signal })).json();
+const kOverdueMs = 5000;
+const kGiveUpSeconds = 120;
+
+// This counts the reads that have waited longer than kOverdueMs.
+export const overdueReads = new Store(0);
+
+// Runs a read, and aborts it if it hangs. The caller's loop then repeats it.
+async function watched<T>(signal: AbortSignal, read: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const hung = new AbortController();
+  let overdue = 0;
+  const timers = [
+    setTimeout(() => overdueReads.set(overdueReads.get() + ++overdue), kOverdueMs),
+    setTimeout(() => hung.abort(), 1000 * kGiveUpSeconds),
+  ];
+  try {
+    return await read(AbortSignal.any([signal, hung.signal]));
+  } catch (error) {
+    if (hung.signal.aborted) throw new Problem(0, "The gateway does not respond", `A request got no response in ${kGiveUpSeconds} s. The page sends it again.`);
+    throw error;
+  } finally {
+    timers.forEach(clearTimeout);
+    if (overdue) overdueReads.set(overdueReads.get() - 1);
+  }
+}
+
+// A connection can also break within the body.
+const jsonOf = (response: Response) =>
+  response.json().catch(() => {
+    throw kSilence();
+  });
+
+export async function ask<T>(path: string, signal: AbortSignal): Promise<T> {
+  if (!saved) return watched(signal, async (signal) => jsonOf(await request(path, { signal })));
   const answer = savedBoards ? savedLeaderboard(savedBoards, path) : savedAnswer(saved, path);
   if (answer) return answer as T;
   throw new Problem(404, "This episode is not in the report", "A report holds the newest episodes and those of the best kernels. The live dashboard has all of them.");
 }
 
-export const act = (method: string, path: string, body?: object, headers: Record<string, string> = {}) =>
-  request(path, { method, body: body && JSON.stringify(body) }, { ...headers, ...(body && { "Content-Type": "application/json" }) });
+// Returns the response's JSON, and throws a Problem for an error status.
+export const send = async (method: string, path: string, body?: object, headers: Record<string, string> = {}): Promise<unknown> =>
+  jsonOf(await request(path, { method, body: body && JSON.stringify(body) }, { ...headers, ...(body && { "Content-Type": "application/json" }) }));
+
+// Returns whether a request that failed may still have had its effect.
+export const mayHaveArrived = ({ status }: Problem) => status === 0 || status >= 500;
 
 // Texts in it may hold line separators, which JSON leaves as they are.
 export function readEvent(event: string) {
@@ -52,7 +90,7 @@ export function readEvent(event: string) {
 
 // What `path` answers, and again whenever it has changed, until the stream ends. It is never silent for long.
 async function follow<T>(path: string, signal: AbortSignal, hear: (value?: T, problem?: Problem) => void) {
-  const response = await request(path, { signal }, { Accept: "text/event-stream" });
+  const response = await watched(signal, (signal) => request(path, { signal }, { Accept: "text/event-stream" }));
   const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
   for (let rest = ""; ; ) {
     const silent = setTimeout(() => void reader.cancel(), 40_000);
@@ -100,6 +138,9 @@ function useRepeated(key: string, start: () => (signal: AbortSignal) => Promise<
   }, [key]);
 }
 
+// Returns the seconds until the next read. A slow read is repeated less often, but at least once a minute.
+const pauseAfter = (beganMs: number, seconds: number) => Math.max(seconds, Math.min(60, (performance.now() - beganMs) / 50));
+
 export interface Look<T> {
   value?: T;
   at: number; // when `value` came, ms
@@ -107,7 +148,7 @@ export interface Look<T> {
 }
 
 // `live`: as a stream. A browser has six connections to a gateway for all its windows, so only the frame's is one.
-function useLook<T>(path: string, live: boolean, seconds: number): Look<T> {
+function useLook<T>(path: string, live: boolean, seconds: number, read = ask<T>): Look<T> {
   const [look, setLook] = useState<Look<T> & { path: string }>({ at: 0, path });
   useRepeated(path, () => async (signal) => {
     const hear = (value?: T, problem?: Problem) => {
@@ -117,21 +158,22 @@ function useLook<T>(path: string, live: boolean, seconds: number): Look<T> {
     const began = performance.now();
     try {
       if (live) await follow<T>(path, signal, hear);
-      else hear(await ask<T>(path, signal));
+      else hear(await read(path, signal));
     } catch (problem) {
       hear(undefined, problem as Problem);
     }
     // More seldom where answers take long.
-    return live ? seconds : Math.max(seconds, (performance.now() - began) / 50);
+    return live ? seconds : pauseAfter(began, seconds);
   });
   return look.path === path ? look : { at: 0 };
 }
 
 export const useLive = <T>(path: string) => useLook<T>(path, true, 2);
-export const usePolled = <T>(path: string, seconds: number) => useLook<T>(path, false, seconds);
+// `read` replaces the single request, and may depend only on `path`.
+export const usePolled = <T>(path: string, seconds: number, read = ask<T>) => useLook<T>(path, false, seconds, read);
 
 // Fetches each path in turn, and again only while `isCurrent` rejects its answer. `index` is the path's index in `paths`.
-export function useAnswers<T>(paths: string[], isCurrent: (answer: T, index: number) => boolean) {
+export function useAnswers<T>(paths: string[], isCurrent: (answer: T, index: number) => boolean, seconds = 3) {
   const [answers, setAnswers] = useState(new Map<string, T>());
   const [problem, setProblem] = useState<Problem>();
   const latest = useRef({ answers, isCurrent });
@@ -150,7 +192,7 @@ export function useAnswers<T>(paths: string[], isCurrent: (answer: T, index: num
       }
     }
     if (!signal.aborted) setProblem(failure);
-    return Math.max(3, (performance.now() - began) / 50);
+    return pauseAfter(began, seconds);
   });
   return { answers, problem };
 }

@@ -9,6 +9,7 @@ import { clock, compact, count } from "./format";
 export interface Line {
   name: string;
   values: (number | null)[];
+  readings?: (number | null)[]; // The legend shows these measurements if `values` are smoothed.
   intervals?: (Interval | null)[]; // Each value's confidence interval is drawn as an error bar.
   tone: "main" | "faint" | "second";
   series?: number; // It selects a colour of the stylesheet's palette, which a faint line shows translucent.
@@ -135,23 +136,25 @@ export function Chart({ title, unit, x, time, perStep, realX, discrete, axis: va
 
   const where = at ?? (realX ? x.indexOf(1) : x.length - 1);
   const shown = lines.filter((line) => line.tone !== "faint");
-  // Without a cursor, a run that ended before the others still shows its last value.
-  const reading = ({ name, values, intervals }: Line) => {
-    const index = perStep && !realX && at === null ? values.map((one) => one !== null).lastIndexOf(true) : where;
-    const [value, interval] = [values[index], intervals?.[index]];
-    return `${name}${perStep ? ":" : ""} ${value == null ? "–" : tell(value)}${interval ? intervalText(interval, tell) : ""}`;
+  const hasLegend = perStep || shown.some((line) => line.series !== undefined);
+  // Without a cursor, a line that ended before the others shows its last value, and says where that is.
+  const reading = ({ name, values, readings = values, intervals }: Line) => {
+    const index = !time && !realX && at === null ? readings.map((one) => one !== null).lastIndexOf(true) : where;
+    const [value, interval] = [readings[index], intervals?.[index]];
+    const elsewhere = index >= 0 && index !== where ? ` (${tellX(x[index]!)})` : "";
+    return `${name}${hasLegend ? ":" : ""} ${value == null ? "–" : tell(value)}${interval ? intervalText(interval, tell) : ""}${elsewhere}`;
   };
   const said = shown.map(reading).join(", ");
   return (
     <figure>
       <figcaption>
         <strong>{title}</strong> <span class="soft">{unit}</span>
-        {!perStep && <span class="reading">{x.length > 0 && `${tellX(x[where] ?? 0)}: ${said}`}</span>}
+        {!hasLegend && <span class="reading">{x.length > 0 && `${tellX(x[where] ?? 0)}: ${said}`}</span>}
       </figcaption>
-      <div ref={place} role="img" aria-label={`${title}, ${unit}. Latest: ${said}`} />
-      {perStep && (
+      <div ref={place} role="img" aria-label={`${title}, ${unit}. ${x.length > 0 ? tellX(x[where] ?? 0) : "No data"}: ${said}`} />
+      {hasLegend && (
         <p class="legend">
-          <span class="soft">{at === null && !realX ? "latest" : tellX(x[where] ?? 0)}</span>
+          <span class="soft">{tellX(x[where] ?? 0)}</span>
           {shown.map((line) => (
             <span key={line.name}>
               <i class={`swatch series-${line.series}`} /> {reading(line)}

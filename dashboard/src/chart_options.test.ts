@@ -1,17 +1,17 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { partsOf } from "./address";
-import { kMaxCompared, kMaxSmoothing, readOptions, writeOptions } from "./chart_options";
+import { partsOf, withParameters } from "./address";
+import { kMaxCompared, kMaxSmoothing, parametersOf, readOptions } from "./chart_options";
 
 const kDefaults = readOptions("#/runs/2");
 
 test("options survive the address and do not change its page", () => {
   const options = { compare: [3, 1], smoothing: 0 };
-  const hash = writeOptions("#/runs/2?compare=9", options);
+  const hash = withParameters("#/runs/2?compare=9", parametersOf(options));
   assert.equal(hash, "#/runs/2?compare=3,1&smoothing=0");
   assert.deepEqual(readOptions(hash), options);
   assert.deepEqual(partsOf(hash), ["runs", "2"]);
-  assert.equal(writeOptions(hash, kDefaults), "#/runs/2");
+  assert.equal(withParameters(hash, parametersOf(kDefaults)), "#/runs/2");
 });
 
 test("invalid options are ignored or clamped", () => {

@@ -1,4 +1,5 @@
 // The options of the training charts, as stored in the page's address: `#/runs/2?compare=1,3&smoothing=0.9`.
+import type { Parameters } from "./address";
 
 export interface ChartOptions {
   compare: number[]; // These runs are overlaid, in this order.
@@ -20,10 +21,5 @@ export function readOptions(hash: string): ChartOptions {
   };
 }
 
-// Returns `hash` with these options. Defaults are left out.
-export function writeOptions(hash: string, { compare, smoothing }: ChartOptions): string {
-  const query = [];
-  if (compare.length > 0) query.push(`compare=${compare.join(",")}`);
-  if (smoothing !== kDefaultSmoothing) query.push(`smoothing=${smoothing}`);
-  return hash.split("?")[0] + (query.length > 0 ? `?${query.join("&")}` : "");
-}
+// Defaults are left out of the address.
+export const parametersOf = ({ compare, smoothing }: ChartOptions): Parameters => ({ compare: compare.join(), smoothing: smoothing === kDefaultSmoothing ? "" : smoothing });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { difference, turnsOf } from "./episode";
+import { difference, lastGenerations, turnsOf } from "./episode";
 import type { Step } from "./record_parts";
 import type { Generation } from "./records";
 
@@ -28,4 +28,9 @@ test("a difference shows changes with what stands around them", () => {
   const pieces = difference(lines.join("\n") + "\n", after.join("\n") + "\n");
   assert.deepEqual(pieces.map(({ kind, lines }) => [kind, lines.length]), [["hidden", 7], ["same", 3], ["removed", 1], ["added", 1], ["same", 3], ["hidden", 6]]);
   assert.deepEqual(pieces.filter(({ kind }) => kind !== "removed").flatMap(({ lines }) => lines), after, "nothing is lost");
+});
+
+test("a turn with tool calls has several generations", () => {
+  const [generation, call, judged] = [{ generation: { next: {} } }, { tool_call: { arguments: "" } }, { judged: {} }];
+  assert.deepEqual(lastGenerations(turnsOf([generation, call, generation, judged, generation, judged] as Parameters<typeof turnsOf>[0])), [2, 3]);
 });

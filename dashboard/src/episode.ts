@@ -65,3 +65,11 @@ export function difference(before: string, after: string): Piece[] {
   });
   return pieces;
 }
+
+export const generationsOf = (turn: Turn) => turn.written.filter((one): one is Generation => !isCall(one));
+
+// Returns the number of each turn's last generation, from 1. A turn with tool calls has several generations.
+export function lastGenerations(turns: Turn[]): number[] {
+  let last = 0;
+  return turns.map((turn) => (last += generationsOf(turn).length));
+}

@@ -1,11 +1,10 @@
 // How an evaluation ended and what it was measured by: for an episode's steps and for leaderboards.
 import { rooflineOf } from "./drawing";
-import { count, dims, duration, figure, fixed, percent, speedup, words } from "./format";
+import { count, dims, duration, figure, percent, ratioInterval, sentence, speedup, words } from "./format";
 import { type Column, Progress, Table } from "./parts";
 import { Blocks, Roof, WrongRegion } from "./pictures";
 import type { Evaluation, KernelProfile, Measurement, Profile, WrongOutputReport } from "./records";
 
-const sentence = (text: string) => `${text[0]!.toUpperCase()}${text.slice(1)}.`;
 const millijoules = (joules?: number | null) => figure(joules ? 1000 * joules : null, 3);
 
 const kMeasurements: Column<Measurement>[] = [
@@ -15,7 +14,7 @@ const kMeasurements: Column<Measurement>[] = [
   { head: "Its fixed charge µs", number: true, cell: (m) => figure(m.fixed_us), shown: (m) => m.fixed_us },
   { head: "Baseline µs", number: true, cell: (m) => figure(m.baseline_us) },
   { head: "Speed-up", number: true, cell: (m) => speedup(m.speedup) },
-  { head: "95 % interval", number: true, cell: (m) => `${fixed(m.speedup_low, 2)} to ${fixed(m.speedup_high, 2)}` },
+  { head: "95 % interval", number: true, cell: (m) => ratioInterval(m.speedup_low, m.speedup_high) },
   { head: "Verdict", cell: (m) => (m.validity === "valid" ? m.comparison : words(m.validity)) },
   { head: "Rounds (● candidate, ○ baseline)", cell: (m) => <Blocks of={m} /> },
   { head: "Roofline bound µs", number: true, cell: (m) => (m.floor_us ? figure(m.floor_us) : "–"), shown: (m) => m.floor_us },
@@ -138,6 +137,7 @@ export function Evidence({ of }: { of: Evaluation }) {
       {measurements.length > 0 && (
         <Table caption="Measurements" columns={kMeasurements} rows={measurements} keyOf={(m) => dims(m.timed_case.dims) + m.baseline} empty="" />
       )}
+      {measurements.length > 0 && <p class="footnote">Times are medians over the rounds, and a speed-up is the median of the rounds' ratios.</p>}
       {roofline && <Roof of={roofline} name={dims(first.timed_case.dims)} />}
       {wrong_output && <Wrong report={wrong_output.report} />}
       {of.profile && <Launches of={of.profile} />}
@@ -165,7 +165,7 @@ export function Evidence({ of }: { of: Evaluation }) {
       <p class="soft">
         {[
           of.device.name,
-          of.verified > 0 && `verified on ${of.verified} inputs before timing`,
+          of.verified > 0 && `verified on ${of.verified} inputs${measurements.length > 0 ? " before timing" : ""}`,
           of.stages.map(({ stage, ms }) => `${stage} ${duration((ms ?? 0) / 1000)}`).join(", "),
           of.device.toolkit,
           of.device.skipped_checks?.length && `not checked for ${of.device.skipped_checks.join(", ")}`,

@@ -1,11 +1,11 @@
 // What the cluster does, from one look at it to the next.
-import { duration } from "./format";
-import type { ClusterStatus, Wait, WorkerStatus } from "./records";
+import { duration, words } from "./format";
+import type { ClusterStatus, RunStatus, Wait, WorkerStatus } from "./records";
 import { tenantOf, withTenant } from "./tenants";
 
 export interface Sample {
   at: number; // ms
-  rate: number | null; // evaluations a second since the sample before
+  rate: number | null; // evaluations a second, over the last ten seconds
   running: number; // jobs
   waiting: number;
 }
@@ -44,6 +44,10 @@ export interface Trouble {
 // Reasons to wait that pass by themselves, in a cluster that works.
 const kUsual = ["staleness", "weights", "busy", "last_batch", "finals", "back_off", "previous_stage"];
 export const isUsual = (wait: Wait) => kUsual.includes(wait.reason);
+
+// Returns the alarms from which the run has not recovered.
+export const alarmsOf = ({ alarms = [] }: RunStatus): Trouble[] =>
+  alarms.filter((alarm) => alarm.ended_step === 0).map(({ kind, message }) => ({ what: words(kind), why: message, remedy: "" }));
 
 // Returns one line per cause, which counts the `things` that it affects.
 function byCause(all: Trouble[], things: string, link: string): Trouble[] {
@@ -91,8 +95,7 @@ export function troubles(cluster: ClusterStatus): Trouble[] {
   // The lines above explain these reasons already.
   const explained = [!cluster.redis_alive && "redis", cluster.problem && "store", !hasWorker && "worker"];
   const waiting = live.flatMap((run) =>
-    run.waits
-      .filter((wait) => !isUsual(wait) && !explained.includes(wait.reason))
+    [...alarmsOf(run), ...run.waits.filter((wait) => !isUsual(wait) && !explained.includes(wait.reason))]
       .map(({ why, remedy }) => ({ what: `Run ${run.run} (${withTenant(run.name, tenantOf(run))})`, why, remedy, link: `#/runs/${run.run}` })),
   );
   const blocked = cluster.lists

@@ -24,8 +24,23 @@ export function percent(part: Figure, whole: number = 1) {
   return part < whole && part >= 0.995 * whole ? "> 99 %" : `${((100 * part) / whole).toFixed(0)} %`;
 }
 
+// Returns a percentage with one decimal and without its unit. It rounds as `percent` does.
+export function percentage(value: Figure) {
+  if (known(value) && value > 1e-9 && value < 0.05) return "< 0.1";
+  return known(value) && value < 100 - 1e-9 && value >= 99.95 ? "> 99.9" : fixed(value, 1);
+}
+
+// A ratio has two decimals, or two significant digits if it is so small that they would be zeros.
+export const ratio = (value: Figure) => (known(value) && value > 0 && value < 0.1 ? figure(value, 2) : fixed(value, known(value) && value >= 10 ? 1 : 2));
+
 // 0: it was not measured.
-export const speedup = (value: Figure) => (known(value) && value > 0 ? `${value.toFixed(value < 10 ? 2 : 1)}×` : kNone);
+export const speedup = (value: Figure) => (known(value) && value > 0 ? `${ratio(value)}×` : kNone);
+
+export const ratioInterval = (low: Figure, high: Figure) => `${ratio(low)} to ${ratio(high)}`;
+
+export const plural = (value: number, noun: string) => `${count(value)} ${noun}${value === 1 ? "" : "s"}`;
+
+export const sentence = (text: string) => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
 
 export function duration(seconds: Figure) {
   if (!known(seconds)) return kNone;

@@ -17,9 +17,14 @@ test("an operator that is bound to a tenant cannot change workers", () => {
 });
 
 test("a submitter pauses only its own runs or its tenant's", () => {
-  const pauses = (role: string, tenant: string) => ["a", "b"].filter((owner) => mayPause({ name: "a", role, tenant }, owner));
+  const pauses = (role: string, tenant: string) => ["a", "b"].filter((owner) => mayPause({ name: "a", role, tenant }, { owner, paused_by_operator: false }));
   assert.deepEqual(pauses("reader", ""), []);
   assert.deepEqual(pauses("submitter", ""), ["a"]);
   assert.deepEqual(pauses("submitter", "vision"), ["a", "b"]);
   assert.deepEqual(pauses("operator", ""), ["a", "b"]);
+});
+
+test("only an operator lifts an operator's pause", () => {
+  const resumes = (role: string) => mayPause({ name: "a", role, tenant: "vision" }, { owner: "a", paused_by_operator: true });
+  assert.deepEqual(["submitter", "operator"].map(resumes), [false, true]);
 });

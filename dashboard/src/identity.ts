@@ -15,6 +15,8 @@ export function may(identity: Identity | undefined, action: Action): boolean {
   return isOperator || identity?.role === "submitter";
 }
 
-// A bound identity owns all runs that it sees.
-export const mayPause = (identity: Identity | undefined, owner: string): boolean =>
-  identity?.role === "operator" || (identity?.role === "submitter" && (identity.tenant !== "" || identity.name === owner));
+// Returns whether the user may pause the run, or resume it if it is paused. A bound identity owns all runs that it sees.
+export function mayPause(identity: Identity | undefined, run: { owner: string; paused_by_operator: boolean }): boolean {
+  if (identity?.role !== "submitter") return identity?.role === "operator";
+  return !run.paused_by_operator && (identity.tenant !== "" || identity.name === run.owner);
+}

@@ -43,8 +43,8 @@ export function ImprovementCharts({ rows, linkTo }: { rows: BestRow[]; linkTo?: 
             axis={{ bounds: [0, Infinity], includes: [0] }}
             x={x}
             lines={[
-              { name: "best confirmed time", values, tone: "main" },
-              { name: "eager PyTorch", values: new Array<number | null>(x.length).fill(baselineTime(row)), tone: "second" },
+              { name: "best confirmed time", values, tone: "main", series: 0 },
+              { name: "eager PyTorch", values: new Array<number | null>(x.length).fill(baselineTime(row)), tone: "second", series: 7 },
             ]}
             tellX={(number) => `evaluation ${count(number)}`}
             tell={(time) => `${compact(time)} µs`}

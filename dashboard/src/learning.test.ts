@@ -44,17 +44,25 @@ test("a page holds the newest that match", () => {
   assert.deepEqual(history.newest("a", "correct", 0, 2), { places: [4, 3], matching: 3 });
   assert.deepEqual(history.newest("a", "correct", 1, 2), { places: [0], matching: 3 });
   assert.deepEqual(history.newest("c", "", 0, 2), { places: [], matching: 0 });
+  assert.deepEqual(history.newest("a", "correct", 0, 2, 4), { places: [3, 0], matching: 2 });
   assert.equal(history.at(2)?.outcome, "timeout");
   assert.equal(history.at(5), undefined);
 });
 
 test("a task's mix counts kindred outcomes together", () => {
   const row = summaryOf({ task: "a", outcomes: [{ outcome: "timeout", count: 2 }, { outcome: "device_fault", count: 3 }, { outcome: "correct", count: 1 }] });
-  assert.deepEqual(row, { task: "a", evaluations: 6, mix: [1, 0, 5, 0, 0, 0] });
+  assert.deepEqual(row, { task: "a", evaluations: 6, judged: 6, mix: [1, 0, 5, 0, 0, 0] });
+  assert.equal(summaryOf({ task: "a", outcomes: [{ outcome: "infrastructure", count: 2 }, { outcome: "correct", count: 1 }] }).judged, 1);
 });
 
 test("every outcome of today has its place in the mix", () => {
   const known = ["rejected", "compile_error", "resource_error", "launch_error", "wrong_output", "nondeterministic", "timeout", "device_fault",
     "violation", "correct", "infrastructure"];
   assert.deepEqual(kOutcomes.flatMap(({ of }) => of).sort(), known.sort());
+});
+
+test("a short run's curve can have the points of a longer one", () => {
+  const history = historyOf(...Array.from({ length: 32 }, (_, i) => point("a", i)));
+  assert.deepEqual(history.means(16).x, [16, 32]);
+  assert.deepEqual(history.means(16).all, [7.5, 23.5]);
 });

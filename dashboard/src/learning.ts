@@ -15,12 +15,14 @@ export const kOutcomes: { name: string; of: string[]; series: number }[] = [
 export interface TaskSummary {
   task: string;
   evaluations: number;
+  judged: number; // These evaluations were no infrastructure failures.
   mix: number[]; // how many ended as each of kOutcomes says
 }
 
 export function summaryOf({ task, outcomes }: Pick<BestRow, "task" | "outcomes">): TaskSummary {
   const mix = kOutcomes.map(({ of }) => outcomes.reduce((sum, { outcome, count }) => sum + (of.includes(outcome) ? count : 0), 0));
-  return { task, evaluations: outcomes.reduce((sum, { count }) => sum + count, 0), mix };
+  const evaluations = outcomes.reduce((sum, { count }) => sum + count, 0);
+  return { task, evaluations, judged: evaluations - (outcomes.find(({ outcome }) => outcome === "infrastructure")?.count ?? 0), mix };
 }
 
 // Texts as small numbers, in the order in which they came.
@@ -56,9 +58,10 @@ class Curve {
     this.sums = pairs(this.sums);
     this.counts = pairs(this.counts);
   }
-  // null: none was rewarded.
-  means(parts: number): (number | null)[] {
-    return Array.from({ length: parts }, (_, part) => (this.counts[part] ? this.sums[part]! / this.counts[part]! : null));
+  // null: none was rewarded. Each mean covers `joined` parts.
+  means(parts: number, joined: number): (number | null)[] {
+    const total = (list: number[], part: number) => list.slice(part * joined, (part + 1) * joined).reduce((sum, value) => sum + value, 0);
+    return Array.from({ length: parts }, (_, part) => (total(this.counts, part) ? total(this.sums, part) / total(this.counts, part) : null));
   }
 }
 
@@ -134,17 +137,17 @@ export class History {
     return this.at(this.columns.task.findIndex((one) => one === wanted && ++seen === number));
   }
 
-  // A page of those that match, the newest first; "" matches all.
-  newest(task: string, outcome: string, page: number, size: number): { places: number[]; matching: number } {
+  // A page of those that match, the newest first; "" matches all. Only the first `end` evaluations count.
+  newest(task: string, outcome: string, page: number, size: number, end = this.length): { places: number[]; matching: number } {
     const { columns } = this;
     if (!task && !outcome) {
-      const last = this.length - 1 - page * size;
-      return { places: Array.from({ length: Math.max(0, Math.min(size, last + 1)) }, (_, i) => last - i), matching: this.length };
+      const last = end - 1 - page * size;
+      return { places: Array.from({ length: Math.max(0, Math.min(size, last + 1)) }, (_, i) => last - i), matching: end };
     }
     const wanted = [task ? this.tasks.all.indexOf(task) : -1, outcome ? this.outcomes.all.indexOf(outcome) : -1];
     const places: number[] = [];
     let matching = 0;
-    for (let place = this.length; place-- > 0; ) {
+    for (let place = end; place-- > 0; ) {
       if ((task && columns.task[place] !== wanted[0]) || (outcome && columns.outcome[place] !== wanted[1])) continue;
       if (Math.floor(matching++ / size) === page) places.push(place);
     }
@@ -153,13 +156,14 @@ export class History {
 
   // Mean rewards of neighbouring evaluations. What has been drawn stays as it is while more come, until the points are
   // too many and each takes in its neighbour. A last point of few is left out: it would say more of chance than of the
-  // run. `x`: the last evaluation of each.
-  means() {
-    const parts = Math.max(Math.min(1, this.length), Math.round(this.length / this.size));
+  // run. `x`: the last evaluation of each. `size` is this history's or that of a longer one, which is a multiple of it.
+  means(size = this.size) {
+    const parts = Math.max(Math.min(1, this.length), Math.round(this.length / size));
+    const joined = size / this.size;
     return {
-      x: Array.from({ length: parts }, (_, part) => Math.min(this.length, (part + 1) * this.size)),
-      all: this.all.means(parts),
-      tasks: new Map([...this.curves].sort(([a], [b]) => a.localeCompare(b)).map(([task, curve]) => [task, curve.means(parts)])),
+      x: Array.from({ length: parts }, (_, part) => Math.min(this.length, (part + 1) * size)),
+      all: this.all.means(parts, joined),
+      tasks: new Map([...this.curves].sort(([a], [b]) => a.localeCompare(b)).map(([task, curve]) => [task, curve.means(parts, joined)])),
     };
   }
 }

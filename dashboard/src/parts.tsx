@@ -1,10 +1,14 @@
 // What several pages are made of.
-import type { ComponentChildren } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
-import { act as send, hasToken, type Problem, setToken } from "./api";
+import { type ComponentChildren, Fragment } from "preact";
+import { useEffect, useRef } from "preact/hooks";
+import { slugOf } from "./address";
+import { hasToken, overdueReads, type Problem, setToken } from "./api";
 import { count, percent } from "./format";
 import { kOutcomes } from "./learning";
 import type { Trouble } from "./fleet";
+import { directionOf, nextOrder, type Sortable, sortedRows } from "./ordering";
+import { useStore } from "./store";
+import { changeView, useCountParameter, useParameter } from "./view";
 
 export function Page({ title, tools, children }: { title: string; tools?: ComponentChildren; children: ComponentChildren }) {
   useEffect(() => {
@@ -37,8 +41,15 @@ export function Figures({ of }: { of: [name: string, value: ComponentChildren, n
   );
 }
 
-export interface Column<Row> {
-  head: string;
+export const Loading = () => <>{useStore(overdueReads) > 0 ? "The gateway has not responded yet. The page keeps waiting." : "Loading …"}</>;
+
+// Returns the text of a list without rows. Only a response shows that the list is empty, and a problem has its own note.
+export function emptyText({ value, problem }: { value?: unknown; problem?: Problem }, text: ComponentChildren): ComponentChildren {
+  if (problem) return null;
+  return value ? text : <Loading />;
+}
+
+export interface Column<Row> extends Sortable<Row> {
   number?: boolean;
   wraps?: boolean; // Its cells hold long text, which breaks into lines before the table scrolls.
   shown?: (row: Row) => unknown; // The column is omitted unless this is true for some row.
@@ -55,15 +66,20 @@ export function Table<Row>(props: {
   keyOf: (row: Row) => string | number;
   empty: ComponentChildren;
   marked?: (row: Row) => boolean;
+  note?: (row: Row) => string; // It stands below its row, across all columns.
+  sortable?: boolean; // The address has one order, so a page has at most one sortable table.
 }) {
-  const { caption, rows, keyOf, empty, marked } = props;
+  const { caption, keyOf, empty, marked, note, sortable } = props;
+  const order = useParameter("order");
+  const rows = sortable ? sortedRows(props.rows, props.columns, order) : props.rows;
   const columns = props.columns.filter(({ shown }) => !shown || rows.some(shown));
-  const [most, setMost] = useState(kRows);
+  const lengthParameter = `rows-${slugOf(caption)}`;
+  const most = useCountParameter(lengthParameter) || kRows;
   if (rows.length === 0)
     return (
       <section>
         <h2>{caption}</h2>
-        <p class="empty">{empty}</p>
+        {empty && <p class="empty">{empty}</p>}
       </section>
     );
   return (
@@ -72,40 +88,57 @@ export function Table<Row>(props: {
         <caption>{caption}</caption>
         <thead>
           <tr>
-            {columns.map((column) => (
-              <th key={column.head} scope="col" class={column.number ? "n" : ""}>
-                {column.head}
+            {columns.map(({ head, number, sortKey }) => (
+              <th key={head} scope="col" class={number ? "n" : ""} aria-sort={sortable && sortKey ? directionOf(head, order) : undefined}>
+                {sortable && sortKey ? (
+                  <button class="sort" onClick={() => changeView({ order: nextOrder(head, order) })}>
+                    {head}
+                  </button>
+                ) : (
+                  head
+                )}
               </th>
             ))}
           </tr>
         </thead>
         <tbody>
           {rows.slice(0, most).map((row) => (
-            <tr key={keyOf(row)} class={marked?.(row) ? "marked" : ""}>
-              {columns.map((column) => (
-                <td key={column.head} class={column.number ? "n" : column.wraps ? "wraps" : ""}>
-                  {column.cell(row)}
-                </td>
-              ))}
-            </tr>
+            <Fragment key={keyOf(row)}>
+              <tr class={marked?.(row) ? "marked" : ""}>
+                {columns.map((column) => (
+                  <td key={column.head} class={column.number ? "n" : column.wraps ? "wraps" : ""}>
+                    {column.cell(row)}
+                  </td>
+                ))}
+              </tr>
+              {note?.(row) && (
+                <tr class="row-note">
+                  <td colSpan={columns.length}>
+                    <div>{withCode(note(row))}</div>
+                  </td>
+                </tr>
+              )}
+            </Fragment>
           ))}
         </tbody>
       </table>
       {rows.length > most && (
         <p>
-          <button onClick={() => setMost(most + kRows)}>Show more</button> {count(rows.length - most)} more rows
+          <button onClick={() => changeView({ [lengthParameter]: most + kRows })}>Show more</button> {count(rows.length - most)} more rows
         </p>
       )}
     </div>
   );
 }
 
-// A search field for long lists. `onChange` gets the text, and `children` describe the matches.
-export function Search({ label, onChange, children }: { label: string; onChange: (filter: string) => void; children: ComponentChildren }) {
+export const useSearch = (): string => useParameter("find");
+
+// A search field for long lists. `useSearch` returns its text, and `children` describe the matches.
+export function Search({ label, children }: { label: string; children: ComponentChildren }) {
   return (
     <div class="tools filter">
       <label>
-        {label} <input type="search" onInput={(event) => onChange(event.currentTarget.value.trim())} />
+        {label} <input type="search" value={useSearch()} onInput={(event) => changeView({ find: event.currentTarget.value })} />
       </label>
       <span class="soft">{children}</span>
     </div>
@@ -195,48 +228,5 @@ export function TokenForm() {
       )}
       <p class="soft">Ask the gateway's operator for a token. The browser keeps it until this tab is closed.</p>
     </form>
-  );
-}
-
-// A button that asks before it acts. `act`: method, path and body of the request.
-export function Act(props: { label: string; question: string; act: [string, string, object?]; name?: string }) {
-  const { label, question, act, name } = props;
-  const dialog = useRef<HTMLDialogElement>(null);
-  const [open, setOpen] = useState(false);
-  const [problem, setProblem] = useState<Problem>();
-  const [busy, setBusy] = useState(false);
-  useEffect(() => {
-    if (open) dialog.current?.showModal();
-  }, [open]);
-  const go = async () => {
-    setBusy(true);
-    setProblem(undefined);
-    try {
-      await send(...act);
-      dialog.current?.close();
-    } catch (error) {
-      setProblem(error as Problem);
-    }
-    setBusy(false);
-  };
-  return (
-    <>
-      <button onClick={() => setOpen(true)} aria-label={name && `${label} ${name}`}>
-        {label}
-      </button>
-      {open && (
-        <dialog ref={dialog} onClose={() => setOpen(false)} aria-label={question}>
-          <p>{question}</p>
-          {problem && <ProblemNote problem={problem} />}
-          {(problem?.status === 401 || problem?.status === 403) && <TokenForm />}
-          <div class="tools">
-            <button onClick={() => dialog.current?.close()}>Back</button>
-            <button class="main" disabled={busy} onClick={go}>
-              {label}
-            </button>
-          </div>
-        </dialog>
-      )}
-    </>
   );
 }

@@ -33,6 +33,8 @@ export interface Algorithm {
   holdout_fraction: number | null;
   reward_function: string;
   adapts_staleness: boolean;
+  loss: string;
+  weight_decay: number | null;
 }
 
 export interface BestRow {
@@ -378,6 +380,8 @@ export interface Generation {
   copies_shown_kernel: boolean;
   parent: ParentKernel | null;
   prompt_shortened: boolean;
+  unusable: "none" | "broken_reply" | "late_reply" | "oversized_reply" | "empty_reply" | "aborted_reply" | "refused_reply" | "rejected_request" | "context_overflow" | "unparsed_tool_call" | "missing_log_probs" | "absurd_log_probs" | "unknown_tokens" | "sampler_mismatch" | "too_long_to_train" | "prompt_too_long" | "prompt_failed" | "bad_task" | "malformed_row" | "row_rejected_by_template" | "row_too_long" | "abandoned_episode";
+  set_aside: SetAsideItems[];
 }
 
 export interface GpuState {
@@ -391,6 +395,12 @@ export interface GpuState {
   power_w: number | null;
   ecc_errors: number;
   fault: string;
+}
+
+export interface GroupMoments {
+  groups: number;
+  sum: number | null;
+  sum_of_squares: number | null;
 }
 
 export interface History {
@@ -467,6 +477,8 @@ export interface JobSummary {
   problem: string;
   score: string;
   tenant: string;
+  query: "none" | "baseline" | "inductor" | "generate";
+  compile_only: boolean;
 }
 
 export interface Judged {
@@ -474,6 +486,7 @@ export interface Judged {
   reward: number | null;
   reward_version: number;
   cheated_in_call: boolean;
+  cut_off: boolean;
   rewards?: { milestone?: number | null; hybrid?: number | null; speedup?: number | null; };
 }
 
@@ -545,6 +558,7 @@ export interface ListStatus {
   judged: number;
   problem: string;
   tenant: string;
+  query: "none" | "baseline" | "inductor" | "generate";
 }
 
 export interface Measurement {
@@ -590,6 +604,15 @@ export interface MissingPart {
 
 export interface Nondeterministic {
   output: string;
+}
+
+export interface NumberedEvaluation {
+  number: number;
+  point: EvaluationPoint;
+  evaluation: Evaluation;
+  candidate: string;
+  calls: ToolCall[];
+  generation: Generation | null;
 }
 
 export interface OutcomeCount {
@@ -670,6 +693,18 @@ export interface RankedKernel {
   evaluation: Evaluation;
 }
 
+export interface RecentStep {
+  step: number;
+  turns: number;
+  correct: number | null;
+  cheats: number | null;
+  cut_off: number | null;
+  groups_without_gradient: number | null;
+  reward: TurnSpread;
+  reply_tokens: TurnSpread;
+  entropy: number | null;
+}
+
 export interface Region {
   first: number[];
   got: (number | null)[];
@@ -701,8 +736,46 @@ export interface ResourceError {
   cause: "other" | "compiler" | "compiler_memory" | "compiles_only_for_gpu" | "ptxas" | "plan_kernel" | "launch_shape" | "host_memory" | "build_tools" | "no_such_config" | "longer_than_wait" | "device_assertion" | "tf32";
 }
 
+export interface RolloutSignals {
+  correct: GroupMoments;
+  cheats: GroupMoments;
+  cut_off: GroupMoments;
+  entropy: GroupMoments;
+}
+
+export interface RolloutSlice {
+  suite: string;
+  turn: number;
+  turns: number;
+  outcomes: Record<string, number | null>;
+  cheats: number | null;
+  cut_off: number | null;
+  groups: number;
+  groups_without_gradient: number | null;
+  reward: TurnSpread;
+  reply_tokens: TurnSpread;
+}
+
 export interface RunAccepted {
   run: number;
+}
+
+export interface RunAlarm {
+  kind: "correctness_collapse" | "entropy_collapse" | "rising_truncation" | "rising_cheats";
+  since_step: number;
+  raised_step: number;
+  ended_step: number;
+  before: number | null;
+  now: number | null;
+  message: string;
+}
+
+export interface RunEvaluations {
+  evaluations: NumberedEvaluation[];
+  tasks: Task[];
+  deleted: number;
+  next: number;
+  more: boolean;
 }
 
 export interface RunRequest {
@@ -735,6 +808,7 @@ export interface RunSpec {
   reward_formula: string;
   conversations: string;
   digest: string;
+  budget_steps: number;
 }
 
 export interface RunStatus {
@@ -776,6 +850,15 @@ export interface RunStatus {
   best_is_confirmed: boolean;
   shortened_prompts: number;
   skipped_samples: number;
+  paused_by_operator: boolean;
+  best_screened_speedup: number | null;
+  best_screened_task: string;
+  judged_evaluations: number;
+  cheats: number;
+  recent_steps: RecentStep[];
+  alarms: RunAlarm[];
+  budget_steps: number;
+  set_aside: SetAsideItems[];
 }
 
 export interface RunThroughput {
@@ -813,6 +896,8 @@ export interface SampleTurn {
   learner_reward: number | null;
   advantage: number | null;
   use: "unknown" | "trained" | "no_advantage" | "too_long" | "rejected";
+  cheated: boolean;
+  cut_off: boolean;
 }
 
 export interface ScalarSpec {
@@ -860,6 +945,14 @@ export interface ScoreSummary {
   published_at_ms: number;
   tenant: string;
   protocols: ("warpsmith" | "kernelbench" | "cuda-agent")[];
+  set_aside: SetAsideItems[];
+}
+
+export interface SetAsideItems {
+  reason: "none" | "broken_reply" | "late_reply" | "oversized_reply" | "empty_reply" | "aborted_reply" | "refused_reply" | "rejected_request" | "context_overflow" | "unparsed_tool_call" | "missing_log_probs" | "absurd_log_probs" | "unknown_tokens" | "sampler_mismatch" | "too_long_to_train" | "prompt_too_long" | "prompt_failed" | "bad_task" | "malformed_row" | "row_rejected_by_template" | "row_too_long" | "abandoned_episode";
+  count: number;
+  tasks: string[];
+  example: string;
 }
 
 export interface Spending {
@@ -917,6 +1010,16 @@ export interface StepReport {
   no_gradient: string;
   max_staleness: number;
   throughput: RunThroughput | null;
+  rewarded_turns: number | null;
+  rollouts: StepRollouts | null;
+  set_aside: SetAsideItems[];
+}
+
+export interface StepRollouts {
+  all: RolloutSlice;
+  by_suite: RolloutSlice[];
+  by_turn: RolloutSlice[];
+  signals: RolloutSignals;
 }
 
 export interface StepsPage {
@@ -1027,6 +1130,7 @@ export interface TrainingSample {
   turns: SampleTurn[];
   messages: SampleMessage[];
   messages_problem: string;
+  group_without_gradient: boolean;
 }
 
 export interface TrainingSamples {
@@ -1063,6 +1167,14 @@ export interface TunedKernel {
   compared: number;
   verified: number;
   unchecked: number;
+}
+
+export interface TurnSpread {
+  mean: number | null;
+  deviation: number | null;
+  min: number | null;
+  median: number | null;
+  max: number | null;
 }
 
 export interface ValidationEstimates {

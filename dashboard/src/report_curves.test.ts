@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import type { Evaluation } from "./records";
-import { curveOf, meanCurve, repetitionsOf, tasksWithCurves, utilizationOf } from "./report_curves";
+import { curveOf, meanCurve, tasksWithCurves, utilizationOf } from "./report_curves";
 
 test("a curve has the mean of each twelfth, and skips values that were not finite", () => {
   const values: (number | null)[] = Array.from({ length: 24 }, (_, i) => i);
@@ -14,12 +14,6 @@ test("a short run leaves gaps and loses no value", () => {
   assert.deepEqual(curveOf([1, 2, 3]).filter((value) => value !== null), [1, 2, 3]);
   assert.ok(curveOf([]).every((value) => value === null));
   assert.deepEqual(meanCurve([[1, null], [3, 5]]).slice(0, 3), [2, 5, null]);
-});
-
-test("runs are grouped by name, policy and device", () => {
-  const run = (name: string, device: string) => ({ status: { name, policy: "grammar", device } });
-  const groups = repetitionsOf([run("a", "host"), run("b", "host"), run("a", "cuda"), run("a", "host")]);
-  assert.deepEqual(groups.map((group) => group.length), [2, 1, 1]);
 });
 
 test("only a task that a run revisited has a curve, and the most evaluated comes first", () => {

@@ -1,5 +1,5 @@
 // The curves of a report's summary, which compare runs of different lengths.
-import type { BestRow, EvaluationPoint, RunStatus } from "./records";
+import type { BestRow, EvaluationPoint } from "./records";
 
 const kParts = 12;
 
@@ -20,16 +20,6 @@ export function curveOf(values: (number | null)[]): Curve {
 }
 
 export const meanCurve = (curves: Curve[]): Curve => kProgress.map((_, part) => meanOf(curves.map((curve) => curve[part])));
-
-// Groups the runs that differ only in their seeds, which are those with one name, policy and device.
-export function repetitionsOf<Run extends { status: Pick<RunStatus, "name" | "policy" | "device"> }>(runs: Run[]): Run[][] {
-  const groups = new Map<string, Run[]>();
-  for (const run of runs) {
-    const key = JSON.stringify([run.status.name, run.status.policy, run.status.device]);
-    groups.set(key, [...(groups.get(key) ?? []), run]);
-  }
-  return [...groups.values()];
-}
 
 const kMinVisits = 4;
 

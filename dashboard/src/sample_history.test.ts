@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { loadSamples, recentRate, saveSamples, withSample } from "./sample_history";
+import { loadSamples, rateWindow, saveSamples, withSample } from "./sample_history";
 
 const kMinute = 60_000;
 const sample = (at: number, rate: number | null = 1) => ({ at, rate, running: 2, waiting: 3 });
@@ -24,7 +24,7 @@ test("times ascend after the clock was set back", () => {
   assert.deepEqual(withSample([sample(1), sample(5), sample(9)], sample(5, 2)), [sample(1), sample(5, 2)]);
 });
 
-test("the current rate ignores samples from before a pause", () => {
-  assert.equal(recentRate([sample(0, 50), sample(kMinute, null)]), null);
-  assert.equal(recentRate([sample(0, 50), sample(kMinute, 2), sample(kMinute + 2000, 4)]), 3);
+test("a rate spans ten seconds, and ignores statuses from before a pause", () => {
+  assert.deepEqual(rateWindow([sample(0), sample(2000), sample(11_900)], sample(12_000))[0], sample(2000));
+  assert.deepEqual(rateWindow([sample(0)], sample(kMinute)), [sample(kMinute)]);
 });

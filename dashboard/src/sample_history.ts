@@ -2,7 +2,7 @@
 import type { Sample } from "./fleet";
 
 const kKeptMs = 30 * 60 * 1000;
-const kRateWindowMs = 10_000;
+const kRateWindowMs = 11_000; // Statuses arrive every two seconds, so the oldest one is ten seconds old.
 
 // One origin can serve several gateways under different paths.
 const keyOf = (path: string) => `warpsmith.samples ${path}`;
@@ -35,9 +35,6 @@ export function saveSamples(storage: Pick<Storage, "setItem">, path: string, sam
   }
 }
 
-// Returns the mean rate of the last ten seconds, or null if none was measured in that time.
-export function recentRate(samples: Sample[]): number | null {
-  const from = (samples.at(-1)?.at ?? 0) - kRateWindowMs;
-  const rates = samples.flatMap(({ at, rate }) => (at > from && rate !== null ? [rate] : []));
-  return rates.length > 0 ? rates.reduce((sum, rate) => sum + rate) / rates.length : null;
-}
+// Returns the statuses that a rate is measured over, oldest first. Two statuses can arrive almost together after a delay, so the
+// time between only two of them would give a false spike.
+export const rateWindow = <T extends { at: number }>(earlier: T[], newest: T): T[] => [...earlier.filter(({ at }) => at >= newest.at - kRateWindowMs), newest];

@@ -1,8 +1,9 @@
 // Filters and texts for a run's samples, which are its finished episodes.
+import { queryOf } from "./address";
 import { figure, words } from "./format";
-import type { SampleTurn, StepReport, TrainingSample } from "./records";
+import type { SampleTurn, StepReport, TrainingSample, TrainingSamples } from "./records";
 
-export const kSampleFilters = ["task", "outcome", "fate", "step"] as const;
+export const kSampleFilters = ["task", "outcome", "fate", "step", "cheated", "cut_off", "group_without_gradient"] as const;
 export type SampleFilter = Record<(typeof kSampleFilters)[number], string>;
 
 // Reads the filter from the query of an address such as `#/runs/1/samples?outcome=correct`.
@@ -11,13 +12,23 @@ export function readFilter(hash: string): SampleFilter {
   return Object.fromEntries(kSampleFilters.map((name) => [name, query.get(name) ?? ""])) as SampleFilter;
 }
 
-// Returns the query without empty values. The gateway does not decode `+` as a space, as URLSearchParams would write it.
-export function queryOf(values: Record<string, string | number>): string {
-  const given = Object.entries(values).filter(([, value]) => value !== "");
-  return given.map(([name, value], index) => `${index ? "&" : "?"}${name}=${encodeURIComponent(value)}`).join("");
-}
-
 export const samplesLink = (run: string | number, filter: Partial<SampleFilter> = {}) => `#/runs/${run}/samples${queryOf(filter)}`;
+
+export const idOf = ({ group, episode }: TrainingSample) => `${group}/${episode}`;
+
+// The page sorts in the browser, and reads at most about this many episodes for that.
+export const kMaxSortedSamples = 5120;
+
+// Reads the pages of the list at `path` until it ends or is too long. `more` then says whether samples were left out.
+export async function readSamples(path: string, read: (path: string) => Promise<TrainingSamples>): Promise<TrainingSamples> {
+  let { samples, more } = await read(path);
+  while (more && samples.length < kMaxSortedSamples) {
+    const page = await read(`${path}&after=${idOf(samples.at(-1)!)}`);
+    samples = [...samples, ...page.samples];
+    more = page.more;
+  }
+  return { samples, more };
+}
 
 export interface SampleRow {
   sample: TrainingSample;

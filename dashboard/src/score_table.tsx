@@ -1,16 +1,16 @@
 // pass@k, fast_p and speed-ups, for runs and for the results of `warpsmith score`.
 import { useAnswers } from "./api";
-import { count, fixed, speedup } from "./format";
+import { count, percentage, ratioInterval, speedup } from "./format";
 import { type Column, ProblemNote, Table } from "./parts";
 import type { RunStatus, ScoreFigure, ScoreRow } from "./records";
 import { scoreColumns } from "./scores";
 
-const rate = (value: number | null) => fixed(value === null ? null : 100 * value, 1);
+const rate = (value: number | null) => percentage(value === null ? null : 100 * value);
 
 // The interval of a speed-up is unbounded if only one problem was timed.
 function intervalOf({ low, high }: ScoreFigure, isSpeedup: boolean) {
   if (high === null) return "no interval";
-  return isSpeedup ? `${fixed(low, 2)} to ${fixed(high, 2)}` : `${rate(low)} to ${rate(high)}`;
+  return isSpeedup ? ratioInterval(low, high) : `${rate(low)} to ${rate(high)}`;
 }
 
 export function Estimate({ figure, isSpeedup }: { figure: ScoreFigure; isSpeedup: boolean }) {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { type Draft, kExample, placeErrors, placeOfTask, rangeOfLine, requestOf, withFiles } from "./submission";
+import { type Draft, isNamed, kExample, missingSuites, placeErrors, placeOfTask, rangeOfLine, requestOf, withFiles } from "./submission";
 
 const empty: Draft = { run: "", suite: { name: "suite.yaml", text: "" }, others: [] };
 
@@ -45,4 +45,20 @@ test("errors are placed at their lines", () => {
 test("a line's range excludes its line break", () => {
   assert.deepEqual(rangeOfLine("ab\ncde\n", 2), [3, 6]);
   assert.deepEqual(rangeOfLine("ab", 1), [0, 2]);
+});
+
+test("a kernel that no file names is not sent", () => {
+  const kernel = { name: "mine.cu", text: "// mine.cu" };
+  const draft = withFiles(kExample, [kernel]);
+  assert.equal(isNamed(draft, kernel), false);
+  assert.deepEqual(Object.keys(requestOf(draft).files), ["suite.yaml"]);
+});
+
+test("a missing suite is reported where the run file names it", () => {
+  const paths = ["suite.yaml", "other.yaml", "suites/starter.yaml", "starter"];
+  assert.deepEqual(missingSuites({ ...empty, run: `run: a\nsuites: [${paths.join(", ")}]` }, paths, ["starter"]), [
+    "run:2:10: the suite suite.yaml is empty: write or paste a suite into its field, or name a suite of this cluster (starter)",
+    "run:2:22: the suite other.yaml is not loaded: load its file, or name a suite of this cluster (starter)",
+  ]);
+  assert.deepEqual(missingSuites(kExample, ["suite.yaml"], []), []);
 });

@@ -57,9 +57,25 @@ export function withFiles(draft: Draft, files: TextFile[]): Draft {
   return { run: run?.text ?? renamed, suite: suite ?? draft.suite, others: [...kept, ...added] };
 }
 
+// Returns whether the run file or a suite names this file. The run ignores any other.
+export const isNamed = (draft: Draft, file: TextFile): boolean =>
+  [draft.run, ...[draft.suite, ...draft.others].filter((other) => other !== file).map(({ text }) => text)].some((text) => text.includes(file.name));
+
+// Returns an error `run:LINE:COLUMN: MESSAGE` for each of the run's `paths` that is neither sent nor one of the gateway's `suites`.
+export function missingSuites(draft: Draft, paths: string[], suites: string[]): string[] {
+  const { files } = requestOf(draft);
+  const isKnown = (path: string) => path in files || suites.some((suite) => path === suite || path.endsWith(`/${suite}.yaml`));
+  return paths.filter((path) => !isKnown(path)).map((path) => {
+    const isEmpty = `/${path}`.endsWith(`/${draft.suite.name}`);
+    const advice = isEmpty ? "is empty: write or paste a suite into its field" : "is not loaded: load its file";
+    const choices = suites.length > 0 ? `, or name a suite of this cluster (${suites.join(", ")})` : "";
+    return `${kRunFile}:${placeOf(draft.run, draft.run.indexOf(path)).join(":")}: the suite ${path} ${advice}${choices}`;
+  });
+}
+
 // A browser reports no folders, so each file also goes by every path to it that the texts contain.
 export function requestOf(draft: Draft): { file: string; files: Record<string, string> } {
-  const files = [...draft.others, ...(draft.suite.text.trim() ? [draft.suite] : [])];
+  const files = [...draft.others.filter((file) => isNamed(draft, file)), ...(draft.suite.text.trim() ? [draft.suite] : [])];
   const paths = [draft.run, ...files.map(({ text }) => text)].join("\n").match(/[\w./-]+/g) ?? [];
   const entries = files.flatMap(({ name, text }) => [name, ...paths.filter((path) => path.endsWith(`/${name}`))].map((path) => [path, text] as const));
   return { file: draft.run, files: Object.fromEntries(entries) };
@@ -89,7 +105,11 @@ export function placeErrors(detail: string, suiteName: string): PlacedErrors {
 export function placeOfTask(suite: string, id: string): [line: number, column: number] {
   const name = id.slice(id.indexOf("/") + 1).replace(/\W/g, "\\$&");
   const pattern = new RegExp(`\\bid["']?\\s*:\\s*["']?${name}(?![\\w.-])`);
-  const lines = suite.slice(0, Math.max(0, suite.search(pattern))).split("\n");
+  return placeOf(suite, suite.search(pattern));
+}
+
+function placeOf(text: string, offset: number): [line: number, column: number] {
+  const lines = text.slice(0, Math.max(0, offset)).split("\n");
   return [lines.length, lines.at(-1)!.length + 1];
 }
 

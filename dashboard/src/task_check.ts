@@ -1,7 +1,7 @@
 // Checks a run's tasks before the page submits it. `warpsmith run` executes each reference on the user's machine. A browser cannot, and the
 // gateway executes none, so the page sends a query about each task to a worker, which lints the task before it answers.
 import { FAILSAFE_SCHEMA, load } from "js-yaml";
-import { Problem } from "./api";
+import { Problem, type send as sendToGateway } from "./api";
 import type { Evaluation, EvaluationPage, EvaluationRequest, RunRequest } from "./records";
 import { placeOfTask } from "./submission";
 
@@ -9,8 +9,7 @@ const kConcurrentQueries = 3; // A browser has six connections to the gateway.
 const kDeadlineSeconds = 600; // The query of a closed tab ends after this time.
 const kWait = { Prefer: "wait=1" };
 
-// It returns the response's JSON, and throws a Problem for an error status.
-export type Send = (method: string, path: string, body?: object, headers?: Record<string, string>) => Promise<unknown>;
+export type Send = typeof sendToGateway;
 
 export interface CheckProgress {
   checked: number;

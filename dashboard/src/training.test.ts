@@ -47,3 +47,15 @@ test("smoothing is unbiased at the start and keeps gaps", () => {
   assert.deepEqual(smooth([3, null, 6], 0.5), [3, null, 5]);
   assert.deepEqual(smooth([3, null, 6], 0), [3, null, 6]);
 });
+
+test("a step without a forward pass has no optimizer figures", () => {
+  const frozen = { turns: 0, loss: 0, entropy: 0, approx_kl: 0, gradient_norm: 0, mean_reward: 0.5, rewarded_turns: 8 };
+  for (const title of ["Loss", "Entropy", "Approximate KL", "Gradient norm"]) assert.equal(series(title, frozen), undefined);
+  assert.deepEqual(series("Reward", frozen), [0.5]);
+  assert.deepEqual(series("Loss", { turns: 8, loss: 0, entropy: 1 }, frozen), [0, null]);
+});
+
+test("a step without a rewarded turn has no reward", () => {
+  const zeros = { mean_reward: 0, pass_rate: 0 };
+  for (const title of ["Reward", "Correct rate"]) assert.deepEqual(series(title, { ...zeros, rewarded_turns: 0 }, { ...zeros, rewarded_turns: 4 }), [null, 0]);
+});

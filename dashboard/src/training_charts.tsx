@@ -1,35 +1,38 @@
 // A run's training metrics and configuration, with other runs overlaid.
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 import { useAnswers } from "./api";
 import { Chart, type Line } from "./chart";
-import { type ChartOptions, kMaxCompared, kMaxSmoothing, readOptions, writeOptions } from "./chart_options";
+import { type ChartOptions, kMaxCompared, kMaxSmoothing, parametersOf, readOptions } from "./chart_options";
 import { compareSpecs, type Setting } from "./configuration";
 import { count, fixed } from "./format";
-import { ProblemNote, Table } from "./parts";
+import { emptyText, ProblemNote, Table } from "./parts";
 import type { TrainingHistory } from "./record_parts";
 import type { RunSpec, RunStatus } from "./records";
+import { RolloutTable } from "./rollout_tables";
 import { NoGradientTable } from "./sample_tables";
+import { useStore } from "./store";
 import { runTitle } from "./tenants";
-import { alignSteps, kMetrics, type Metric, seriesOf, smooth, varies } from "./training";
+import { alignSteps, kKernelMetrics, kMetrics, type Metric, seriesOf, smooth, varies } from "./training";
 import { ValidationCharts, ValidationTable } from "./validation_charts";
+import { address, changeView } from "./view";
 
 // Step reports and the configuration come only with the first page of a history.
 const historyPath = (run: RunStatus) => `v1/runs/${run.run}/history?count=1`;
 
-// `preview` changes the charts alone, and `save` also changes the address. Browsers limit the rate of address changes,
-// so a slider previews while it moves.
+// Browsers limit the rate of address changes, so a slider calls `preview` while it moves, and `save` when it is released.
 function useChartOptions() {
-  const [options, preview] = useState(() => readOptions(location.hash));
-  useEffect(() => {
-    const read = () => preview(readOptions(location.hash));
-    addEventListener("hashchange", read);
-    return () => removeEventListener("hashchange", read);
-  }, []);
+  const saved = readOptions(useStore(address));
+  const [smoothing, preview] = useState<number>();
   const save = (changed: ChartOptions) => {
-    preview(changed);
-    history.replaceState(null, "", writeOptions(location.hash, changed));
+    preview(undefined);
+    changeView(parametersOf(changed));
   };
-  return { options, preview, save };
+  return { options: { ...saved, smoothing: smoothing ?? saved.smoothing }, preview, save };
+}
+
+// Returns the runs that the address overlays on `run`.
+export function useComparedRuns(run: RunStatus, runs: RunStatus[]): RunStatus[] {
+  return readOptions(useStore(address)).compare.flatMap((number) => runs.find((other) => other.run === number && number !== run.run) ?? []);
 }
 
 function Legend({ runs, remove }: { runs: RunStatus[]; remove: (run: number) => void }) {
@@ -60,16 +63,17 @@ interface ChartsProps {
 
 export function Charts({ runs, histories, smoothing, metrics = kMetrics, onlyVarying }: ChartsProps) {
   const { steps, reports } = alignSteps(histories.map((history) => history?.steps ?? []));
-  if (steps.length === 0) return <p class="empty">{histories[0] ? "This run has no training steps." : "Loading …"}</p>;
+  if (steps.length === 0) return <p class="empty">{emptyText({ value: histories[0] }, "This run has no training steps.")}</p>;
   return (
     <div class="charts">
       {metrics.map((metric) => {
-        const raw = runs.flatMap(({ run }, series): Line[] => {
+        const raw = runs.flatMap(({ run, conversations_trained: conversations }, series): Line[] => {
+          if (conversations != null && kKernelMetrics.includes(metric)) return []; // Its batches hold no kernel.
           const values = seriesOf(metric, reports[series]!);
           return values ? [{ name: `run ${run}`, values, tone: "faint", series }] : [];
         });
         if (raw.length === 0 || (onlyVarying && !varies(raw.map(({ values }) => values)))) return null;
-        const smoothed = raw.map((line): Line => ({ ...line, values: smooth(line.values, smoothing), tone: "main" }));
+        const smoothed = raw.map((line): Line => ({ ...line, values: smooth(line.values, smoothing), readings: line.values, tone: "main" }));
         return (
           <Chart
             key={metric.title}
@@ -112,7 +116,7 @@ function Configuration({ runs }: { runs: { run: number; spec: RunSpec }[] }) {
 export function Training({ run, runs }: { run: RunStatus; runs: RunStatus[] }) {
   const { options, preview, save } = useChartOptions();
   const others = runs.filter((other) => other.run !== run.run);
-  const compared = options.compare.flatMap((number) => others.find((other) => other.run === number) ?? []);
+  const compared = useComparedRuns(run, runs);
   const compare = compared.map((other) => other.run);
   const choices = others.filter((other) => !compare.includes(other.run)).reverse();
   const shown = [run, ...compared];
@@ -168,17 +172,21 @@ export function Training({ run, runs }: { run: RunStatus; runs: RunStatus[] }) {
             max={kMaxSmoothing}
             step={0.01}
             value={options.smoothing}
-            onInput={(event) => preview({ ...options, smoothing: event.currentTarget.valueAsNumber })}
+            onInput={(event) => preview(event.currentTarget.valueAsNumber)}
             onChange={(event) => save({ ...options, smoothing: event.currentTarget.valueAsNumber })}
           />{" "}
           {fixed(options.smoothing, 2)}
-          {options.smoothing > 0 && <span class="soft"> (faint lines are raw)</span>}
+          {options.smoothing > 0 && <span class="soft"> (faint lines and all figures are unsmoothed)</span>}
         </label>
         <Legend runs={shown} remove={(removed) => save({ ...options, compare: compare.filter((other) => other !== removed) })} />
       </div>
       {problem && <ProblemNote problem={problem} />}
       {specs.length > 0 && <Configuration runs={specs} />}
-      {charts}
+      {new Set(specs.map(({ spec }) => spec.reward_formula || spec.reward)).size > 1 && (
+        <p class="note">These runs have different reward functions, so their rewards cannot be compared.</p>
+      )}
+      {(histories[0] || !problem) && charts}
+      <RolloutTable reports={histories[0]?.steps ?? []} />
       <NoGradientTable run={run.run} reports={histories[0]?.steps ?? []} />
       {run.validation && <ValidationTable run={run} rounds={histories[0]?.validations ?? []} />}
     </section>

@@ -43,7 +43,7 @@ function columnOf(metric: ValidationMetric): Column<ValidationRound> {
       </>
     );
   };
-  return { head: metric.title, number: true, shown: (round) => readingOf(round, metric), cell };
+  return { head: metric.unit ? `${metric.title} (${metric.unit})` : metric.title, number: true, shown: (round) => readingOf(round, metric), cell };
 }
 
 export function ValidationTable({ run, rounds }: { run: RunStatus; rounds: ValidationRound[] }) {

@@ -1,5 +1,5 @@
 // A few held-out tasks in a report, each with its kernels and times before and after training.
-import { count, figure, speedup, words } from "./format";
+import { count, figure, plural, speedup, words } from "./format";
 import { type Column, Table } from "./parts";
 import type { SavedRun, TypicalSample, ValidationExample, ValidationExamples } from "./saved";
 import { Listing, SourcePair } from "./source";
@@ -22,7 +22,7 @@ const kTimes = [
 
 const kLongestBar = "min(6rem, 13vw)"; // All bars of a task share one scale.
 
-const tasksText = (tasks: number) => `${count(tasks)} task${tasks === 1 ? "" : "s"}`;
+const tasksText = (tasks: number) => plural(tasks, "task");
 
 function Times({ rows, task }: { rows: Row[]; task: string }) {
   const longest = Math.max(...rows.flatMap(([, sample]) => kTimes.map(([, member]) => sample[member] ?? 0)));

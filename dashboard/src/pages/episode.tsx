@@ -1,16 +1,18 @@
 // An episode, turn by turn: what its policy wrote, what it asked, what it was told.
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useEffect, useMemo } from "preact/hooks";
+import { queryOf } from "../address";
 import { type Entry, isOfAgent, transcriptOf } from "../agent";
 import { List, useGrowing, usePolled } from "../api";
-import { isCall, type Turn, turnsOf } from "../episode";
+import { generationsOf, isCall, lastGenerations, type Turn, turnsOf } from "../episode";
 import { Evidence, verdictOf } from "../evidence";
 import { count, fixed } from "../format";
-import { Page, ProblemNote } from "../parts";
+import { Loading, Page, ProblemNote } from "../parts";
 import type { Step } from "../record_parts";
 import type { BestRow, Generation, ToolCall, TrainingSamples } from "../records";
 import { SampleTable } from "../sample_tables";
 import { saved } from "../saved";
 import { Source } from "../source";
+import { changeView, useParameter } from "../view";
 
 function Prompt({ of: { system, user } }: { of: Generation }) {
   if (!system && !user) return null;
@@ -84,22 +86,27 @@ const labelOf = (turn: Turn) => {
   return verdictOf(turn.judged.evaluation);
 };
 
-function TurnPart({ turn, place, before }: { turn: Turn; place: number; before?: string }) {
+// `last` is the number of the turn's last generation, by which the lists of evaluations and samples name it.
+function TurnPart({ turn, place, last, before }: { turn: Turn; place: number; last: number; before?: string }) {
   const { judged } = turn;
   const rewards = Object.entries(judged?.rewards ?? {});
-  const version = turn.written.find((one) => !isCall(one)) as Generation | undefined;
+  const generations = generationsOf(turn);
+  const [version] = generations;
+  const replyTokens = generations.reduce((sum, { ids }) => sum + ids.length, 0);
+  const allTokens = generations.reduce((sum, { spent }) => sum + spent.tokens, 0);
   return (
     <section id={`turn-${place + 1}`} class="turn">
       <h2>
         Turn {place + 1}: {labelOf(turn)}
       </h2>
       <p class="soft">
-        {judged && `reward ${fixed(judged.reward, 3)}`}
+        {judged && (judged.evaluation.outcome.infrastructure ? "masked" : `reward ${fixed(judged.reward, 3)}`)}
         {rewards.length > 0 && ` (${rewards.map(([name, reward]) => `${name} ${fixed(reward, 3)}`).join(", ")})`}
         {judged && " · "}
         {version && (version.demonstration ? "demonstration" : `policy step ${version.versions[0]?.version.step ?? 0}`)}
-        {version && version.ids.length > 0 && `, ${count(version.ids.length)} reply tokens`}
-        {version && version.spent.tokens > 0 && `, ${count(version.spent.tokens)} tokens with the prompt`}
+        {last > place + 1 && (generations.length > 1 ? `, generations ${last - generations.length + 1} to ${last}` : `, generation ${last}`)}
+        {replyTokens > 0 && `, ${count(replyTokens)} reply tokens`}
+        {allTokens > 0 && `, ${count(allTokens)} tokens with the prompts`}
       </p>
       {judged?.evaluation.describe && !judged.evaluation.outcome.correct && <p class="note">{judged.evaluation.describe}</p>}
       {isOfAgent(turn.written)
@@ -111,7 +118,7 @@ function TurnPart({ turn, place, before }: { turn: Turn; place: number; before?:
   );
 }
 
-// `of`: run, group, episode, and the turn that somebody wants to see.
+// `of`: run, group, episode, and the generation that somebody wants to see.
 export function Episode({ of: [run, group, episode, wanted] }: { of: string[] }) {
   const steps = useGrowing(
     `v1/runs/${run}/groups/${group}/episodes/${episode}`,
@@ -119,21 +126,23 @@ export function Episode({ of: [run, group, episode, wanted] }: { of: string[] })
     (page: { steps: Step[] }) => page.steps,
   );
   const turns = useMemo(() => turnsOf(steps.kept.items), [steps]);
-  const there = wanted !== undefined && turns.length >= Number(wanted);
+  const lasts = lastGenerations(turns);
+  const wantedTurn = lasts.findIndex((last) => last >= Number(wanted)) + 1;
   useEffect(() => {
-    if (there && wanted !== "1") document.getElementById(`turn-${wanted}`)?.scrollIntoView();
-  }, [there]);
+    if (wantedTurn > 1) document.getElementById(`turn-${wantedTurn}`)?.scrollIntoView();
+  }, [wantedTurn]);
   const task = turns.find((turn) => turn.judged)?.judged?.evaluation.task;
-  const starter = usePolled<{ rows: BestRow[] }>(`v1/runs/${run}/champions`, 60).value?.rows.find((row) => row.task === task)?.starter;
-  const samples = usePolled<TrainingSamples>(`v1/runs/${run}/samples?group=${group}&episode=${episode}`, 10).value?.samples ?? [];
-  const [against, setAgainst] = useState("before");
+  const starter = usePolled<{ rows: BestRow[] }>(`v1/runs/${run}/champions${queryOf({ task: task ?? "", count: 1 })}`, 60).value?.rows.find((row) => row.task === task)?.starter;
+  const listed = usePolled<TrainingSamples>(`v1/runs/${run}/samples?group=${group}&episode=${episode}`, 10);
+  const samples = listed.value?.samples ?? [];
+  const against = useParameter("against") || "before";
   const otherOf = (place: number) => (against === "before" ? turns[place - 1]?.candidate : against === "starter" ? starter : undefined);
   const tools = (
     <>
       <a href={`#/runs/${run}`}>Run {run}</a>
       <label>
         Compare sources with{" "}
-        <select value={against} onChange={(event) => setAgainst(event.currentTarget.value)}>
+        <select value={against} onChange={(event) => changeView({ against: event.currentTarget.value })}>
           <option value="before">the previous turn</option>
           {starter && <option value="starter">the starter kernel</option>}
           <option value="nothing">nothing</option>
@@ -150,11 +159,19 @@ export function Episode({ of: [run, group, episode, wanted] }: { of: string[] })
         </p>
       )}
       {samples.some(({ fate }) => fate !== "unused") && <SampleTable run={run!} caption="Training" samples={samples} empty="" />}
-      {steps.whole && turns.length === 0 && (
-        <p class="empty">This episode has no finished steps yet. Release 0.1 did not store steps.</p>
+      {turns.length === 0 && !steps.problem && (
+        <p class="empty">
+          {!steps.whole || !(listed.value ?? listed.problem) ? (
+            <Loading />
+          ) : samples.length > 0 ? (
+            "This episode has finished, but the store does not hold its steps. The store's size limit has deleted them, or release 0.1 ran the episode."
+          ) : (
+            `Run ${run} has no stored step of an episode ${episode} in group ${group}. Check the address, or wait if the episode has just begun.`
+          )}
+        </p>
       )}
       {turns.map((turn, place) => (
-        <TurnPart key={place} turn={turn} place={place} before={otherOf(place)} />
+        <TurnPart key={place} turn={turn} place={place} last={lasts[place]!} before={otherOf(place)} />
       ))}
     </Page>
   );

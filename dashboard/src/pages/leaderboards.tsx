@@ -1,12 +1,17 @@
 // The fastest confirmed kernels, with what proves them.
 import { usePolled } from "../api";
+import { csvOf, download } from "../download";
 import { Evidence } from "../evidence";
-import { fixed, moment, speedup } from "../format";
-import { type Column, Page, ProblemNote, Table } from "../parts";
+import { count, moment, plural, ratioInterval, speedup } from "../format";
+import { languageOf } from "../highlight";
+import { sortedRows } from "../ordering";
+import { type Column, emptyText, Page, ProblemNote, Search, Table, useSearch } from "../parts";
 import type { Board, RankedKernel } from "../records";
 import { saved } from "../saved";
+import { matches } from "../search";
 import { Source } from "../source";
 import { boardTitle, isNamedTenant } from "../tenants";
+import { useParameter } from "../view";
 
 interface Answer {
   boards: Board[];
@@ -26,10 +31,10 @@ function authorOf(kernel: RankedKernel) {
 }
 
 const kKernels: Column<RankedKernel>[] = [
-  { head: "Speed-up", number: true, cell: (kernel) => speedup(kernel.speedup) },
-  { head: "95 % interval", number: true, cell: (kernel) => `${fixed(kernel.speedup_low, 2)} to ${fixed(kernel.speedup_high, 2)}` },
+  { head: "Speed-up", number: true, sortKey: (kernel) => kernel.speedup, cell: (kernel) => speedup(kernel.speedup) },
+  { head: "95 % interval", number: true, cell: (kernel) => ratioInterval(kernel.speedup_low, kernel.speedup_high) },
   { head: "Submitted by", cell: authorOf },
-  { head: "Confirmed", cell: (kernel) => moment(kernel.confirmed_at_ms) },
+  { head: "Confirmed", sortKey: (kernel) => kernel.confirmed_at_ms, cell: (kernel) => moment(kernel.confirmed_at_ms) },
 ];
 
 // Two tenants can submit the same source.
@@ -42,29 +47,63 @@ const kEmpty = (
   </>
 );
 
+interface BestOfBoard {
+  task: string;
+  title: string;
+  kernel: RankedKernel;
+  index: number;
+}
+
+const kBoardColumns: Column<BestOfBoard>[] = [
+  { head: "Task", sortKey: ({ task }) => task, cell: ({ task }) => <a href={`#/leaderboards/${task}`}>{task}</a> },
+  { head: "Device and toolkit", wraps: true, sortKey: ({ title }) => title, cell: ({ title }) => title },
+  ...kKernels.map(({ head, number, sortKey, cell }): Column<BestOfBoard> => ({ head, number, sortKey: sortKey && (({ kernel }) => sortKey(kernel)), cell: ({ kernel }) => cell(kernel) })),
+];
+
+const tableOf = (rows: BestOfBoard[]) => [
+  ["task", "device", "speedup", "speedup_low", "speedup_high", "run", "run_name", "policy", "tenant", "confirmed_at"],
+  ...rows.map(({ task, title, kernel: one }) => [
+    task, title, one.speedup, one.speedup_low, one.speedup_high, one.run || null, one.run_name, one.policy.kind, one.tenant, new Date(one.confirmed_at_ms).toISOString(),
+  ]),
+];
+
 export function Leaderboards() {
   const look = usePolled<Answer>("v1/leaderboard", 10);
-  const rows = (look.value?.boards ?? []).filter((board) => board.kernels.length > 0);
+  const [search, order] = [useSearch(), useParameter("order")];
+  const boards = (look.value?.boards ?? []).filter((board) => board.kernels.length > 0);
+  const all = boards.map((board, index): BestOfBoard => ({ task: board.task.id, title: boardTitle(board, boards), kernel: board.kernels[0]!, index }));
+  const found = all.filter(({ task, title, kernel }) => matches(search, [task, title, kernel.run_name, kernel.policy.kind, kernel.policy.settings["model"] ?? "", kernel.tenant]));
+  const rows = sortedRows(found, kBoardColumns, "task");
+  const leftOut = look.value?.left_out ?? 0;
+  const tools = rows.length > 0 && <button onClick={() => download("leaderboard.csv", csvOf(tableOf(sortedRows(rows, kBoardColumns, order))))}>Download as CSV</button>;
   return (
-    <Page title="Leaderboards">
+    <Page title="Leaderboards" tools={tools}>
       {look.problem && <ProblemNote problem={look.problem} />}
-      {look.value && (
-        <Table
-          caption="Fastest confirmed kernel per task"
-          columns={[
-            { head: "Task", cell: (board: Board) => <a href={`#/leaderboards/${board.task.id}`}>{board.task.id}</a> },
-            { head: "Device and toolkit", wraps: true, cell: (board: Board) => boardTitle(board, rows) },
-            ...kKernels.map(({ head, number, cell }) => ({ head, number, cell: (board: Board) => cell(board.kernels[0]!) })),
-          ]}
-          rows={rows}
-          keyOf={(board) => rows.indexOf(board)}
-          empty={kEmpty}
-        />
+      {all.length > 0 && (
+        <Search label="Find a task, device or author">
+          {count(rows.length)} of {plural(all.length, "leaderboard")}
+        </Search>
       )}
+      {leftOut > 0 && (
+        <p class="note">
+          The list, its order and its download omit the {plural(leftOut, "leaderboard")} that changed least recently.{" "}
+          {search.trim() && !saved ? <a href={`#/leaderboards/${encodeURIComponent(search.trim())}`}>Open the task {search}</a> : "Search for a task's whole name to open it."}
+        </p>
+      )}
+      <Table
+        caption="Fastest confirmed kernel per task"
+        columns={kBoardColumns}
+        rows={rows}
+        keyOf={({ index }) => index}
+        sortable
+        empty={emptyText(look, all.length > 0 ? "No leaderboard matches." : kEmpty)}
+      />
       <p class="soft">Speed-ups are over eager PyTorch, as the geometric mean of a task's timed cases. Each device and toolkit has its own ranking. Kernels whose 95 % intervals overlap share a rank.</p>
     </Page>
   );
 }
+
+const fileNameOf = (board: Board, { candidate }: RankedKernel) => `${board.task.id.split("/").at(-1)}.${languageOf(candidate) === "python" ? "py" : "cu"}`;
 
 const Reference = ({ board }: { board: Board }) => (
   <details>
@@ -82,7 +121,7 @@ export function TaskBoard({ task }: { task: string }) {
     <Page title={task} tools={<a href="#/leaderboards">All tasks</a>}>
       {look.problem && <ProblemNote problem={look.problem} />}
       {isOneTask && boards[0]?.task.description && <p>{boards[0].task.description}</p>}
-      {look.value && boards.length === 0 && <p class="empty">{kEmpty}</p>}
+      {boards.length === 0 && <p class="empty">{emptyText(look, kEmpty)}</p>}
       {boards.map((board, place) => (
         <section key={place}>
           <Table
@@ -107,6 +146,7 @@ export function TaskBoard({ task }: { task: string }) {
                 Measurements and source: rank {kernel.rank}, {speedup(kernel.speedup)}
               </summary>
               <Evidence of={kernel.evaluation} />
+              <button onClick={() => download(fileNameOf(board, kernel), kernel.candidate)}>Download the kernel</button>
               <Source text={kernel.candidate} />
             </details>
           ))}

@@ -1,17 +1,21 @@
 // The fleet, the queue and what comes out of it.
+import { useContext } from "preact/hooks";
+import { SignedIn } from "../account";
 import { Chart } from "../chart";
 import { type Sample, troubles } from "../fleet";
 import { clock, count, figure } from "../format";
 import { Figures, Page, Table, Troubles } from "../parts";
 import type { ClusterStatus } from "../records";
-import { recentRate } from "../sample_history";
+import { isLive } from "../run_state";
 import { limitText } from "../tenants";
 import { ActiveJobs } from "./jobs";
-import { isLive, kRunColumns } from "./runs";
+import { kRunColumns } from "./runs";
 
 const kEndedRuns = 5; // The overview lists this many ended runs after the active ones.
 
 export function Overview({ cluster, samples }: { cluster: ClusterStatus; samples: Sample[] }) {
+  // A bound identity sees the counters of all workers, but not the runs of other tenants.
+  const isBound = Boolean(useContext(SignedIn)?.tenant);
   const alive = cluster.workers.filter((worker) => worker.state === "alive");
   const devices = new Map<string, number>();
   for (const worker of alive)
@@ -25,9 +29,9 @@ export function Overview({ cluster, samples }: { cluster: ClusterStatus; samples
       <Troubles of={troubles(cluster)} />
       <Figures
         of={[
-          ["Evaluations per second", figure(recentRate(samples), 3)],
-          ["Running jobs", count(cluster.jobs_leased)],
-          ["Queued jobs", count(cluster.jobs_queued)],
+          ["Evaluations per second", figure(samples.at(-1)?.rate, 3), ` in the last 10 s${isBound ? "; another tenant's episode counts as one" : ""}`],
+          ["Running jobs", count(cluster.jobs_leased), isBound && " of all tenants"],
+          ["Queued jobs", count(cluster.jobs_queued), isBound && " of all tenants"],
           ["Workers", count(alive.length), cluster.workers.length > alive.length && ` of ${cluster.workers.length}`],
           ["Devices", count([...devices.values()].reduce((a, b) => a + b, 0)), " " + [...devices].map(([name, n]) => (devices.size > 1 ? `${n} × ${name}` : name)).join(", ")],
         ]}
@@ -35,7 +39,7 @@ export function Overview({ cluster, samples }: { cluster: ClusterStatus; samples
       <div class="pair">
         <Chart
           title="Throughput"
-          unit="evaluations per second"
+          unit="evaluations per second, over 10 s"
           time
           x={x}
           lines={[{ name: "completed", values: samples.map((sample) => sample.rate), tone: "main" }]}

@@ -1,15 +1,15 @@
 // The first page of a report. The file holds its text and tables, and this page draws the charts into their placeholders.
 import { render } from "preact";
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useEffect, useMemo } from "preact/hooks";
 import { kFractionAxis, type ValueAxis } from "../axis";
 import { Chart, type Line } from "../chart";
 import { kMaxCompared } from "../chart_options";
 import { count, fixed, percent } from "../format";
 import { ImprovementCharts } from "../improvement_charts";
 import { kOutcomes } from "../learning";
-import { Page, Progress, Search, Table } from "../parts";
+import { Page, Progress, Search, Table, useSearch } from "../parts";
 import type { EvaluationPoint } from "../records";
-import { curveOf, kProgress, meanCurve, repetitionsOf, tasksWithCurves, utilizationOf } from "../report_curves";
+import { curveOf, kProgress, meanCurve, tasksWithCurves, utilizationOf } from "../report_curves";
 import type { SavedRun } from "../saved";
 import { matches } from "../search";
 import { kKernelMetrics, kOptimizerMetrics, varies } from "../training";
@@ -22,7 +22,8 @@ const kTaskCharts = 12;
 const kSmoothing = 0.6;
 const kMinCurveSteps = 3;
 
-const progressText = (x: number) => `at ${fixed(x, 0)} %`;
+// A point is the mean of its part of the evaluations, and `x` is the middle of that part.
+const progressText = (x: number) => `${fixed(x - kProgress[0]!, 0)} to ${fixed(x + kProgress[0]!, 0)} %`;
 
 // Draws one line for each group of runs, and a faint line for each run of a larger group.
 function GroupChart(props: { title: string; groups: SavedRun[][]; task?: string; axis?: ValueAxis; value: (point: EvaluationPoint) => number | null }) {
@@ -40,7 +41,7 @@ function GroupChart(props: { title: string; groups: SavedRun[][]; task?: string;
 }
 
 function TaskCharts({ groups }: { groups: SavedRun[][] }) {
-  const [filter, setFilter] = useState("");
+  const filter = useSearch();
   const tasks = useMemo(() => tasksWithCurves(groups.flat().map((run) => run.evaluations)), [groups]);
   const matching = tasks.filter((task) => matches(filter, [task]));
   if (tasks.length === 0) return null;
@@ -48,7 +49,7 @@ function TaskCharts({ groups }: { groups: SavedRun[][] }) {
     <>
       <h3>Mean reward by task</h3>
       {tasks.length > kTaskCharts && (
-        <Search label="Find a task" onChange={setFilter}>
+        <Search label="Find a task">
           {count(matching.length)} tasks{matching.length > kTaskCharts && `; the ${kTaskCharts} most evaluated are shown`}
         </Search>
       )}
@@ -61,8 +62,8 @@ function TaskCharts({ groups }: { groups: SavedRun[][] }) {
   );
 }
 
-function LearningCharts({ runs }: { runs: SavedRun[] }) {
-  const groups = repetitionsOf(runs);
+// Each of the `groups` holds runs that differ only in their seeds.
+function LearningCharts({ runs, groups }: { runs: SavedRun[]; groups: SavedRun[][] }) {
   const trained = runs.filter((run) => (run.steps?.length ?? 0) >= kMinCurveSteps).slice(0, kColours);
   const perStep = { runs: trained.map((run) => run.status), histories: trained, smoothing: kSmoothing, onlyVarying: true };
   // The curves of a single trained run would repeat its charts per step.
@@ -82,7 +83,7 @@ function LearningCharts({ runs }: { runs: SavedRun[] }) {
       {trained.length > 0 && (
         <>
           <h3>Training batches, by step</h3>
-          <p class="soft">A batch has only some of the tasks, so these curves also vary with the tasks. Solid lines are smoothed.</p>
+          <p class="soft">A batch has only some of the tasks, so these curves also vary with the tasks. Solid lines are smoothed, and the figures below them are not.</p>
           <Charts {...perStep} metrics={kKernelMetrics} />
           <details>
             <summary>Loss, KL, entropy and other diagnostics</summary>
@@ -106,7 +107,7 @@ function RunCharts({ run }: { run: SavedRun }) {
       {outcomes.some(({ values }) => varies([values])) && <Chart title="Outcomes" unit="by % of evaluations" perStep axis={kFractionAxis} x={kProgress} lines={outcomes} tellX={progressText} tell={percent} />}
       {utilization.length > 0 && (
         <Table
-          caption={`Roofline utilization of the best kernels of run ${run.status.run}`}
+          caption={`Roofline utilization of the best kernels of run ${run.status.run}, as screened on their slowest cases`}
           columns={[
             { head: "Task", cell: ({ task }) => task },
             { head: "Memory bandwidth (minimum traffic)", cell: ({ memory }) => <Progress done={memory} all={1} name="Memory bandwidth" /> },
@@ -121,10 +122,11 @@ function RunCharts({ run }: { run: SavedRun }) {
   );
 }
 
-// A placeholder's `data-charts` is "validation", "all" or the index of a run. Its `data-examples` is the index of a run.
-function contentOf({ charts, examples }: DOMStringMap, runs: SavedRun[]) {
+// A placeholder's `data-charts` is "validation", "all" or the index of a run. Its `data-examples` is the index of a run, and its
+// `data-repetitions` lists the indices of each group of runs.
+function contentOf({ charts, examples, repetitions = "[]" }: DOMStringMap, runs: SavedRun[]) {
   if (examples !== undefined) return <Examples run={runs[Number(examples)]!} named={runs.length > 1} />;
-  if (charts === "all") return <LearningCharts runs={runs} />;
+  if (charts === "all") return <LearningCharts runs={runs} groups={(JSON.parse(repetitions) as number[][]).map((group) => group.map((index) => runs[index]!))} />;
   if (charts !== "validation") return <RunCharts run={runs[Number(charts)]!} />;
   const validated = runs.filter((run) => run.validations?.length).slice(0, kColours);
   return <ValidationCharts runs={validated.map((run) => run.status)} histories={validated} />;

@@ -1,7 +1,8 @@
 // The results that `warpsmith score` published.
 import { usePolled } from "../api";
+import { SetAsideTable } from "../discard_tables";
 import { count, figure, moment } from "../format";
-import { Figures, Page, ProblemNote, Table } from "../parts";
+import { emptyText, Figures, Page, ProblemNote, Table } from "../parts";
 import type { RunStatus, ScoreSummary } from "../records";
 import { figureColumns, kFigureNote, ScoreTable } from "../score_table";
 import { withOuterKs } from "../scores";
@@ -43,7 +44,7 @@ export function Scores() {
   return (
     <Page title="Scores">
       {problem && <ProblemNote problem={problem} />}
-      {value && <ScoreList caption="Scores, newest first" scores={value.scores} />}
+      {value ? <ScoreList caption="Scores, newest first" scores={value.scores} /> : <p class="empty">{emptyText({ problem }, "")}</p>}
     </Page>
   );
 }
@@ -63,6 +64,7 @@ function Summary({ score }: { score: ScoreSummary }) {
         ]}
       />
       <ScoreTable rows={[score.all, ...(score.levels.length > 1 ? score.levels : [])]} sample="A sample is an answer, or an episode by its best turn." />
+      <SetAsideTable rows={score.set_aside} />
     </>
   );
 }

@@ -1,7 +1,8 @@
 // Machines, their devices, and what gets no work.
 import { useMay } from "../account";
+import { Act } from "../action";
 import { bytes, count, duration, moment, words } from "../format";
-import { Act, Page, Table } from "../parts";
+import { Page, Table } from "../parts";
 import type { DeviceFacts, WorkerStatus } from "../records";
 
 interface Lane {
