@@ -191,7 +191,7 @@ async function report() {
     await sees(/Fraction correct[^]*Entropy[^]*Mean reward by task[^]*Outcomes/, "curves");
     const data = await page.evaluate(() => document.getElementById("saved").textContent);
     const last = JSON.parse(data)[1].steps.at(-1);
-    await until(page, new RegExp(`mean per turn[^]*step ${last.step}\\s+run 2: ${Number(last.mean_reward.toPrecision(4))}\\s`));
+    await until(page, new RegExp(`mean per turn[^]*step ${last.step.toLocaleString("en")}\\s+run 2: ${Number(last.mean_reward.toPrecision(4))}\\s`));
     assert.ok((await page.locator("#summary canvas").count()) >= 12);
     await page.getByRole("link", { name: "turn by turn" }).last().click();
     await sees(/Run 2[^]*pass@1[^]*Entropy[^]*Mean reward[^]*newest first/, "run");

@@ -124,7 +124,7 @@ async function overlaysAFrozenRun(page, photograph) {
   const steps = history.steps.slice(0, 3).map((step) => ({ ...step, turns: 0, loss: 0, entropy: 0, approx_kl: 0, clip_fraction: 0 }));
   await page.route("**/runs/1/history?count=1", (route) => route.fulfill({ json: { ...history, steps, validations: [] } }));
   await visit(page, "runs/2?compare=1", /Reward\s+mean per turn[^]*run 1: \S+ \(step 3\)[^]*Mean reward by task[^]*run 2, all tasks: -?\d[^]*run 1, all tasks: -?\d/);
-  for (const title of ["Entropy", "Loss"]) assert.match(await chart(page, title).locator(".legend").innerText(), /^step \d+\s+run 2: [^:]+$/);
+  for (const title of ["Entropy", "Loss"]) assert.match(await chart(page, title).locator(".legend").innerText(), /^step [\d,]+\s+run 2: [^:]+$/);
   await chart(page, "Mean reward by task").scrollIntoViewIfNeeded();
   await photograph("overlay");
 }

@@ -37,7 +37,7 @@ function GroupChart(props: { title: string; groups: SavedRun[][]; task?: string;
     const faint = curves.map((values): Line => ({ name, values, tone: "faint", series }));
     return [...(runs.length > 1 ? faint : []), { name, values: meanCurve(curves), tone: "main", series }];
   });
-  return <Chart title={title} unit="by % of evaluations" perStep axis={axis} x={kProgress} lines={lines} tellX={progressText} tell={(y) => fixed(y, 2)} />;
+  return <Chart title={title} unit="by % of evaluations" perStep axis={axis} x={kProgress} lines={lines} tellX={progressText} tell={(y) => (axis === kFractionAxis ? percent(y) : fixed(y, 2))} />;
 }
 
 function TaskCharts({ groups }: { groups: SavedRun[][] }) {
