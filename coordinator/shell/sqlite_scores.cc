@@ -2,9 +2,10 @@
 
 #include <algorithm>
 #include <iterator>
-#include <map>
 #include <set>
 #include <string>
+#include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "common/model/scores/score_rows.h"
@@ -83,7 +84,9 @@ Result<ScoreRow> ReadRunScores(Database& db, RunId run) {
     bool compile_timeout;
   };
   std::set<std::string> outcomes;
-  std::map<std::string, std::vector<Verdict>> by_task;
+  using TaskVerdicts = std::pair<std::string, std::vector<Verdict>>;
+  std::vector<TaskVerdicts> by_task;
+  std::unordered_map<std::string, size_t> indices;
   // The order of acceptance is that of the table's pages, so each page is read once.
   RETURN_IF_ERROR(db.Each(
       "SELECT task, outcome, speedup, job, coalesce(place, -1) FROM evaluations "
@@ -92,10 +95,14 @@ Result<ScoreRow> ReadRunScores(Database& db, RunId run) {
         const std::string& outcome = *outcomes.insert(row.Text(1)).first;
         ASSIGN_OR_RETURN(const bool compile_timeout,
                          ReadCompileTimeout(db, JobId(row.Id(3)), row.Int(4), outcome));
-        by_task[row.Text(0)].push_back({row.Id(3), row.Real(2), &outcome, compile_timeout});
+        const auto [index, is_new] = indices.try_emplace(row.Text(0), by_task.size());
+        if (is_new) by_task.emplace_back().first = index->first;
+        by_task[index->second].second.push_back(
+            {row.Id(3), row.Real(2), &outcome, compile_timeout});
         return {};
       },
       run.value()));
+  std::ranges::sort(by_task, {}, &TaskVerdicts::first);
   std::vector<ProblemSamples> problems;
   for (const auto& [task, verdicts] : by_task) {
     std::vector<EvaluationPoint> points;
