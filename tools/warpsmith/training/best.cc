@@ -63,7 +63,8 @@ Result<int> RunBest(const BestOptions& options) {
     const auto stem = directory / FileName(row.task, &names);
     const char* extension =
         IsPythonForm(row.evaluation.form) && UsesTriton(row.candidate) ? ".py" : ".cu";
-    RETURN_IF_ERROR(WriteFileAtomically(stem.string() + extension, row.candidate));
+    // The store keeps the originals, and a sync for each file would dominate a large export.
+    RETURN_IF_ERROR(WriteFileAtomically(stem.string() + extension, row.candidate, Sync::kNo));
     // Whole, so that it can be run again; a row without a number has the evaluation alone.
     std::string record = EvaluationJson(row.evaluation);
     if (row.number > 0) {
@@ -71,7 +72,7 @@ Result<int> RunBest(const BestOptions& options) {
       if (second && IsCorrect(second->outcome)) judged.evaluation = *second;
       record = EvaluationJson(judged);
     }
-    RETURN_IF_ERROR(WriteFileAtomically(stem.string() + ".json", record + "\n"));
+    RETURN_IF_ERROR(WriteFileAtomically(stem.string() + ".json", record + "\n", Sync::kNo));
     ++written;
   }
   RETURN_IF_ERROR(
