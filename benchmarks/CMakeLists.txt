@@ -96,12 +96,12 @@ warpsmith_python_test(benchmark.storage ${here}/storage/run --small-mib 1 --larg
 warpsmith_python_test(benchmark.http ${here}/http/run --count 200 --rounds 1 ${bin} PROPERTIES ${full} TIMEOUT 300)
 
 if(WARPSMITH_TORCH)
-  warpsmith_python_test(benchmark.readers ${pytest} ${here}/reading/readers_test.py
-    PROPERTIES LABELS "benchmark,integration" TIMEOUT 300
-    ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src:${PROJECT_SOURCE_DIR}/tests/support")
-  # It asserts ratios of CPU times.
-  warpsmith_python_test(benchmark.reading ${here}/reading/run --evaluations 1000 --tasks 200 ${bin}
-    PROPERTIES LABELS "benchmark,full" TIMEOUT 3600 RUN_SERIAL TRUE ${with_venv})
+  set(reading WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>
+    PYTHONPATH=${PROJECT_SOURCE_DIR}/python/src:${PROJECT_SOURCE_DIR}/tests/support)
+  warpsmith_python_test(benchmark.readers ${pytest} ${here}/reading/readers_test.py -k "not test_full_"
+    PROPERTIES LABELS "benchmark,integration" TIMEOUT 300 ENVIRONMENT "${reading}")
+  warpsmith_python_test(benchmark.every_reader ${pytest} ${here}/reading/readers_test.py -k test_full_
+    PROPERTIES ${full} TIMEOUT 900 ENVIRONMENT "${reading}")
 endif()
 
 warpsmith_python_test(benchmark.learning_statistics ${pytest} ${here}/learning/comparison_test.py

@@ -79,6 +79,11 @@ def test_a_reader_of_each_kind_is_measured(store, facts, kind):
     assert all(cost.peak_mib > 1 for cost in costs.values())
 
 
+@pytest.mark.parametrize("reader", READERS, ids=lambda reader: reader.name)
+def test_full_run_of_every_reader(store, facts, reader):
+    assert measure(reader, store, facts, BINARIES)["coordinator"].peak_mib > 1
+
+
 def test_the_script_reuses_stores_and_compares_two_sizes(store):
     shutil.copytree(store, store.with_name(f"tasks-{10 * TASKS}"))
     words = [sys.executable, Path(__file__).with_name("run"), "--bin", BINARIES, "--shapes=tasks"]
