@@ -43,7 +43,7 @@ TEST_F(WorkerStory, WhoCallsToolsBadlyOrWithoutEndIsToldSo) {
   Welcome();
   Assign(5, WithTools(Rollout(0, 1)));
   const std::pair<ToolRequest, const char*> calls[] = {
-      {{"compile", "{\"candidate\": \"cut"}, "not a JSON object"},
+      {{"compile", "{\"candidate\": \"cut"}, "is not JSON"},
       {{"profile", kArguments}, "the tools are: budget, compile, measure, look"},
       {{"look", R"({"candidate": "x", "index": 7})"}, "`index`"},
       {{"compile", kArguments}, "no tool calls are left"}};

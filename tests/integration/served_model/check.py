@@ -84,7 +84,7 @@ PLAYS = [
      ("measure", {"candidate": CANDIDATE % 2}, "PyTorch"),
      ("profile", {"candidate": CANDIDATE % 2}, "limit: ")],
     [("pray", {}, "unknown tool"),
-     ("compile", '{"candidate": "cut', "not a JSON object"),
+     ("compile", '{"candidate": "cut', "is not JSON"),
      ("verify", {"kernel": "x"}, "`candidate`"),
      ("look", {"candidate": "x", "index": 1}, "`index`")],
     [("prelude", {}, "block_reduce_sum")] * 99,
