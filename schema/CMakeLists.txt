@@ -1,4 +1,4 @@
-set(contracts child client clockd coordinator device http learner operations outcome plan recording run samples task trajectory transfer worker)
+set(contracts child client clockd coordinator device http learner operations outcome plan recording run samples scores task trajectory transfer worker)
 set(generated ${PROJECT_BINARY_DIR}/generated/schema)
 file(MAKE_DIRECTORY ${generated})
 
