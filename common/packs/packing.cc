@@ -14,11 +14,12 @@
 #include "common/runtime/compression.h"
 #include "common/runtime/sha256.h"
 #include "common/wire/codec.h"
+#include "common/wire/task_in_pack.h"
 
 namespace warpsmith {
 namespace {
 
-// The coordinator opens a whole pack to read one task, so packs are small.
+// The coordinator decompresses a whole pack to read one task, so packs are small.
 constexpr uint64_t kMeanTasksOfPack = 32;
 constexpr size_t kFullPackBytes = size_t{1} << 20;
 
@@ -65,14 +66,25 @@ Result<PackedRun> PackRun(RunSpec spec) {
   return run;
 }
 
-Result<Suite> OpenTaskPack(const TaskPack& pack) {
+Result<VerifiedPack> VerifiedPack::Of(const TaskPack& pack) {
   std::string bytes;
   const bool intact = pack.size_bytes <= kMaxTaskPackBytes &&
                       Decompress(pack.compressed, pack.size_bytes, bytes).has_value() &&
                       Sha256Hex(bytes) == pack.digest;
   if (!intact)
     return Fail(ErrorCode::kInvalidInput, "a task pack does not match its size or its digest");
-  auto content = Decode<TaskPackContent>(bytes);
+  return VerifiedPack(std::move(bytes));
+}
+
+Result<std::optional<Task>> VerifiedPack::Find(const TaskId& id) const {
+  ASSIGN_OR_RETURN(std::optional<Task> task, DecodeTaskInPack(bytes_, id));
+  if (task) RETURN_IF_ERROR(CheckKnown(*task));
+  return task;
+}
+
+Result<Suite> OpenTaskPack(const TaskPack& pack) {
+  ASSIGN_OR_RETURN(const VerifiedPack verified, VerifiedPack::Of(pack));
+  auto content = Decode<TaskPackContent>(verified.bytes());
   if (!content || content->suite.tasks.empty() || content->suite.tasks.size() > kMaxTasksOfPack)
     return Fail(ErrorCode::kInvalidInput,
                 fmt::format("a task pack does not hold 1 to {} tasks", kMaxTasksOfPack));

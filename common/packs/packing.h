@@ -5,7 +5,10 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <span>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "common/base/result.h"
@@ -25,6 +28,22 @@ struct PackedRun {
 // Returns the tasks of a pack. kInvalidInput: the pack does not match its digest or its limits, or
 // a task uses a feature of a later release.
 [[nodiscard]] Result<Suite> OpenTaskPack(const TaskPack& pack);
+
+// A pack that matches its digest, and whose tasks are decoded one at a time.
+class VerifiedPack {
+ public:
+  // kInvalidInput: the pack does not match its size or its digest.
+  [[nodiscard]] static Result<VerifiedPack> Of(const TaskPack& pack);
+
+  // Returns nothing if the pack has no such task, and an error for a task of a later release.
+  [[nodiscard]] Result<std::optional<Task>> Find(const TaskId& id) const;
+  [[nodiscard]] const std::string& bytes() const { return bytes_; }
+
+ private:
+  explicit VerifiedPack(std::string bytes) : bytes_(std::move(bytes)) {}
+
+  std::string bytes_;
+};
 
 // Returns the spec that PackRun was given. kInvalidInput: the packs are not those that it names.
 [[nodiscard]] Result<RunSpec> UnpackRun(RunSpec spec, std::span<const TaskPack> packs);

@@ -21,6 +21,16 @@ TEST(Packing, UnpackingRestoresTheSuitesAndTheirOrder) {
   EXPECT_EQ(*UnpackRun(run.spec, run.packs), spec);
 }
 
+TEST(Packing, FindsEachTaskAsOpeningTheWholePackDoes) {
+  const PackedRun run = *PackRun(RunOfManyTasks(200));
+  for (const TaskPack& pack : run.packs) {
+    const VerifiedPack verified = VerifiedPack::Of(pack).value();
+    const Suite suite = OpenTaskPack(pack).value();
+    for (const Task& task : suite.tasks) EXPECT_EQ(verified.Find(task.id).value(), task);
+    EXPECT_EQ(verified.Find(TaskId("many/absent")).value(), std::nullopt);
+  }
+}
+
 TEST(Packing, RemovingATaskChangesOnlyNearbyPacks) {
   RunSpec spec = RunOfManyTasks(2000);
   const auto before = PackRun(spec)->spec.task_packs;

@@ -1,11 +1,9 @@
 #include "coordinator/shell/sqlite_task_packs.h"
 
-#include <algorithm>
 #include <string>
 #include <utility>
 
 #include "common/model/runs/run.h"
-#include "common/packs/packing.h"
 #include "coordinator/shell/sqlite_runs.h"
 
 namespace warpsmith {
@@ -23,6 +21,10 @@ Result<TaskPack> SelectPack(Database& db, const char* sql, const Key& key) {
   const auto take = [&](const Row& row) { pack = {row.Text(0), row.Id(1), row.Text(2)}; };
   RETURN_IF_ERROR(db.Each(sql, take, key));
   return pack;
+}
+
+Result<TaskPack> SelectPackAt(Database& db, int64_t row) {
+  return SelectPack(db, "SELECT digest, size, compressed FROM task_packs WHERE pack = ?", row);
 }
 
 Result<int64_t> WritePack(Database& db, const IndexedPack& indexed) {
@@ -69,9 +71,7 @@ Result<RunPacks> ReadTaskPacks(Database& db, const RunSpec& spec) {
 }
 
 Result<Suite> ReadTaskPack(Database& db, int64_t row) {
-  ASSIGN_OR_RETURN(
-      const TaskPack pack,
-      SelectPack(db, "SELECT digest, size, compressed FROM task_packs WHERE pack = ?", row));
+  ASSIGN_OR_RETURN(const TaskPack pack, SelectPackAt(db, row));
   Result<Suite> suite = OpenTaskPack(pack);
   if (!suite) return DamagedPack();
   return suite;
@@ -83,11 +83,16 @@ Result<const Task*> RunTaskReader::Find(const TaskId& id) {
                                              id.value(), run_.value()));
   if (!row) return FindInSpec(id);
   if (row != open_row_) {
-    ASSIGN_OR_RETURN(open_pack_, ReadTaskPack(*db_, *row));
+    ASSIGN_OR_RETURN(const TaskPack pack, SelectPackAt(*db_, *row));
+    Result<VerifiedPack> verified = VerifiedPack::Of(pack);
+    if (!verified) return DamagedPack();
+    open_pack_ = *std::move(verified);
     open_row_ = row;
   }
-  const auto task = std::ranges::find(open_pack_.tasks, id, &Task::id);
-  return task == open_pack_.tasks.end() ? nullptr : &*task;
+  Result<std::optional<Task>> task = open_pack_->Find(id);
+  if (!task) return DamagedPack();
+  found_ = *std::move(task);
+  return found_ ? &*found_ : nullptr;
 }
 
 Result<const Task*> RunTaskReader::FindInSpec(const TaskId& id) {

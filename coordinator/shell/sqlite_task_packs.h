@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 
+#include "common/packs/packing.h"
 #include "coordinator/core/task_index.h"
 #include "coordinator/shell/database.h"
 
@@ -33,7 +34,8 @@ class RunTaskReader {
   Database* db_;
   RunId run_;
   std::optional<int64_t> open_row_;
-  Suite open_pack_;
+  std::optional<VerifiedPack> open_pack_;
+  std::optional<Task> found_;
   std::optional<RunSpec> spec_;
   std::map<TaskId, const Task*> spec_tasks_;
 };
