@@ -77,8 +77,7 @@ std::string ProgressLine::Text(const RunStatus& status, TimePoint now, size_t wi
   // The totals of a run that trains would hide what its policy does now.
   if (!status.recent_steps.empty()) {
     line += "  " + RecentStepText(status.recent_steps.back());
-  } else if (const int64_t judged = status.finished_evaluations - status.infrastructure_evaluations;
-             judged > 0) {
+  } else if (const int64_t judged = status.judged_evaluations; judged > 0) {
     line += fmt::format("  pass {}%", status.correct_evaluations * 100 / judged);
     if (status.cheats > 0) line += fmt::format(", {} caught cheating", status.cheats);
   }
@@ -134,7 +133,7 @@ std::string SpentText(const RunStatus& status) {
 }
 
 std::string Summary(const RunStatus& status, const std::optional<Headline>& headline) {
-  const int64_t judged = status.finished_evaluations - status.infrastructure_evaluations;
+  const int64_t judged = status.judged_evaluations;
   std::string text = fmt::format("run {} ({}, policy {}, device {}): {}", status.run.value(),
                                  status.name, status.policy, status.device, ToString(status.state));
   if (!status.problem.empty()) text += ": " + status.problem;

@@ -87,7 +87,8 @@ TEST(Progress, ShowsWhatMattersAndGuessesTheRest) {
   const TimePoint start{};
   EXPECT_THAT(progress.Text(status, start, 160), Not(HasSubstr("left")));
   status.finished_evaluations = 80;
-  status.infrastructure_evaluations = 16;
+  status.infrastructure_evaluations = 20;  // Four were given up before they finished.
+  status.judged_evaluations = 64;
   status.correct_evaluations = 32;
   status.best_speedup = 1.5;
   status.best_task = TaskId("starter/swiglu");
