@@ -99,8 +99,14 @@ def test_a_retry_with_the_text_is_the_same_evaluation(gateway):
 def test_a_file_is_read_again_only_after_a_change(tmp_path, monkeypatch):
     monkeypatch.setattr(sent_suites, "_SETTLED_NS", -(10**9))
     reads = []
-    read = pathlib.Path.read_bytes
-    monkeypatch.setattr(pathlib.Path, "read_bytes", lambda path: reads.append(path) or read(path))
+    real_open = pathlib.Path.open
+
+    def counting_open(path, mode="r", *arguments, **options):
+        if mode == "rb":
+            reads.append(path)
+        return real_open(path, mode, *arguments, **options)
+
+    monkeypatch.setattr(pathlib.Path, "open", counting_open)
     path = tmp_path / "mine.yaml"
     for count in (1, 2):
         text = new_suite(count)
