@@ -285,10 +285,11 @@ void AgentSession::OnSample(Result<ModelSampler::Sample> sample) {
     withheld_replies_ = 0;
     return OnReply(call, std::move(*reply), std::move(sample->versions));
   }
-  if (call.has_streamed || ++withheld_replies_ % kCallsForAUsableReply == 0)
-    return OnFailure(std::move(call), LostReply{.why = fault->example,
-                                                .status = call.has_streamed ? 200 : 0,
-                                                .fault = fault->reason});
+  const bool has_streamed = call.has_streamed;
+  if (has_streamed || ++withheld_replies_ % kCallsForAUsableReply == 0)
+    return OnFailure(
+        std::move(call),
+        LostReply{.why = fault->example, .status = has_streamed ? 200 : 0, .fault = fault->reason});
   trajectory_.CountSetAside(*fault);
   CallModel(std::move(call.source));
 }

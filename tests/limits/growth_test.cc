@@ -91,16 +91,18 @@ TEST(TimedGrowth, EditsApplyOrFailInLinearTime) {
     const auto edited = EditedKernelIn(text.substr(end + 1), context);
     EXPECT_TRUE(!edited || edited->has_value());
   };
+  constexpr const char* kEditAfterCode =
+      "|```\n__global__ k<<<1, 1>>>\n$line %\n$```\n"
+      "<<<<<<< SEARCH\nold\n=======\n$line %\n$>>>>>>> REPLACE";
   // The kernel stands before the bar, and the reply after it.
-  ExpectLinearTime(read, {"$line %\n$|<<<<<<< SEARCH\n$line %\n$absent\n=======\n>>>>>>> REPLACE",
-                          "$line %;\n$|<<<<<<< SEARCH\n$line %\n$absent\n=======\n>>>>>>> REPLACE",
-                          "$a$|<<<<<<< SEARCH\n$a$b\n=======\n>>>>>>> REPLACE",
-                          "$a$$a$|<<<<<<< SEARCH\n$a$b\n=======\n>>>>>>> REPLACE",
-                          "$a\n$$a\n$|```diff\n$ a\n$-b\n```", "$a\n$|$@@ a\n$+b\n",
-                          "$ $a\n|<<<<<<< SEARCH\na\n=======\n$b\n$>>>>>>> REPLACE",
-                          "a|$x$\n$<<<<<<< SEARCH\na\n=======\nb\n>>>>>>> REPLACE\n$",
-                          "|```\n__global__ k<<<1, 1>>>\n$line %\n$```\n"
-                          "<<<<<<< SEARCH\nold\n=======\n$line %\n$>>>>>>> REPLACE"});
+  ExpectLinearTime(
+      read,
+      {"$line %\n$|<<<<<<< SEARCH\n$line %\n$absent\n=======\n>>>>>>> REPLACE",
+       "$line %;\n$|<<<<<<< SEARCH\n$line %\n$absent\n=======\n>>>>>>> REPLACE",
+       "$a$|<<<<<<< SEARCH\n$a$b\n=======\n>>>>>>> REPLACE",
+       "$a$$a$|<<<<<<< SEARCH\n$a$b\n=======\n>>>>>>> REPLACE", "$a\n$$a\n$|```diff\n$ a\n$-b\n```",
+       "$a\n$|$@@ a\n$+b\n", "$ $a\n|<<<<<<< SEARCH\na\n=======\n$b\n$>>>>>>> REPLACE",
+       "a|$x$\n$<<<<<<< SEARCH\na\n=======\nb\n>>>>>>> REPLACE\n$", kEditAfterCode});
 }
 
 TEST(TimedGrowth, RepliesAndSourcesAreReadInLinearTime) {
