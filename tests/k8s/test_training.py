@@ -154,6 +154,16 @@ def test_servers_are_prepared_for_weight_updates(kind: str, full: bool, wanted: 
         assert tomllib.loads(models)["coder"]["dialect"] == kind
 
 
+@pytest.mark.parametrize(("rust", "is_turned_off"), [("1", False), ("0", True), ("auto", True)])
+def test_strict_tool_calling_stays_on_only_for_the_rust_front_end(rust: str, is_turned_off: bool):
+    pod = {"env": [{"name": "VLLM_USE_RUST_FRONTEND", "value": rust}]}
+    for values in (servers(pod=pod), {"podDefaults": pod}):
+        server = pods(render(GPU_TRAINING, values))["server"]["spec"]["containers"][0]
+        variables = {each["name"]: each.get("value") for each in server["env"]}
+        assert variables["VLLM_USE_RUST_FRONTEND"] == rust
+        assert (variables.get("VLLM_ENFORCE_STRICT_TOOL_CALLING") == "0") == is_turned_off
+
+
 @pytest.mark.parametrize(("asked", "given"), [(1, 1), (2, 8), (24, 32), (64, 64), (321, 512)])
 def test_vllm_gets_a_rank_that_it_supports(asked: int, given: int) -> None:
     server = pods(render(GPU_TRAINING, servers(maxLoraRank=asked)))["server"]["spec"]

@@ -109,7 +109,10 @@ containers:
         valueFrom: {secretKeyRef: {name: {{ include "warpsmith.secret" $ | quote }}, key: {{ $key }}}}
       {{- end }}
       {{- if eq $servers.kind "vllm" }}
+      {{- /* The Rust front end does not start without strict tool calling. The value `auto` then chooses the Python one. */}}
+      {{- if not (has (dict "name" "VLLM_USE_RUST_FRONTEND" "value" "1") ($puller.env | default list)) }}
       - {name: VLLM_ENFORCE_STRICT_TOOL_CALLING, value: "0"}  # Training needs free sampling.
+      {{- end }}
       - {name: {{ $servers.fullWeights | default false | ternary "VLLM_SERVER_DEV_MODE" "VLLM_ALLOW_RUNTIME_LORA_UPDATING" }}, value: "1"}
       {{- if not $servers.fullWeights }}
       - {name: VLLM_RUNTIME_LORA_ALLOWED_PATH_PREFIXES, value: /weights}  # Only the Rust front end reads it.
