@@ -87,16 +87,17 @@ def from_slurm(kind: str, full: bool, base: Path, port: int, folder: Path) -> Re
             (job / "secrets").rename(folder / "secrets")
         finally:
             script.terminate()
-    (job / "models.toml").rename(folder / "models.toml")
-    words, recorded = json.loads(record.read_text())
-    words = [word.replace(f"{job}/secrets", f"{folder}/secrets") for word in words]
+    moved = f"{job}/secrets", f"{folder}/secrets"
+    (folder / "models.toml").write_text((job / "models.toml").read_text().replace(*moved))
+    words, recorded = json.loads(record.read_text().replace(*moved))
     return Replica(Command(words, recorded), folder / "models.toml", folder / "scratch/0")
 
 
-def from_chart(kind: str, full: bool, base: Path, port: int, folder: Path) -> Replica:
+def from_chart(kind: str, full: bool, base: Path, port: int, folder: Path, **env: str) -> Replica:
     """Returns a server pod whose Secret is the folder `secrets`, and whose server takes `port`."""
     servers = {"kind": kind, "image": kind, "fullWeights": full, "args": TOOL_FLAGS[kind]}
     servers["maxLoraRank"] = 24  # vLLM does not support this value itself.
+    servers["pod"] = {"env": [{"name": name, "value": value} for name, value in env.items()]}
     training = {"enabled": True, "model": MODEL, "base": str(base), "servers": servers}
     objects = render({"training": training})
     container = pods(objects)["server"]["spec"]["containers"][0]

@@ -3,14 +3,14 @@
 import contextlib
 import re
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from pathlib import Path
 
 import httpx
 import psutil
 import pytest
 from local_cluster import RUN_TIMEOUT_S, Cluster, Object, call, local_cluster, running
-from real_server import Command, RealServer, require
+from real_server import RealServer, require
 from rendered import BIN, MODEL, from_chart, from_slurm
 
 from processes import await_, free_port
@@ -42,10 +42,9 @@ def deployment(
     base, folder = request.getfixturevalue("base"), tmp_path_factory.mktemp(request.param)
     port = free_port(4)
     slurm = from_slurm(kind, tuning == "full", base, port, folder)
-    chart = from_chart(kind, tuning == "full", base, port + 2, folder)
-    if request.param == "vllm-lora":  # Each of vLLM's two front ends serves one replica.
-        rust = chart.command.variables | {"VLLM_USE_RUST_FRONTEND": "1"}
-        chart = replace(chart, command=Command(chart.command.words, rust))
+    # With LoRA, each of vLLM's two front ends serves one replica.
+    env = {"VLLM_USE_RUST_FRONTEND": "1"} if request.param == "vllm-lora" else {}
+    chart = from_chart(kind, tuning == "full", base, port + 2, folder, **env)
     with contextlib.ExitStack() as stack:
         servers = []
         for index, replica in enumerate([slurm, chart]):
