@@ -10,6 +10,8 @@ namespace {
 
 constexpr int kBusyTimeoutMs = 5000;
 constexpr int kCheckpointPages = 1000;  // as SQLite's own
+// This is twice the size at which a checkpoint is due, so that an ordinary log is not truncated.
+constexpr int kKeptLogBytes = 2 * kCheckpointPages * 4096;
 
 struct Trouble {
   ErrorCode kind;
@@ -112,12 +114,13 @@ Status SqliteDatabase::Execute(const std::string& sql) {
   return {};
 }
 
-void SqliteDatabase::DeferCheckpoints() {
+Status SqliteDatabase::DeferCheckpoints() {
   const auto committed = [](void* pages, sqlite3*, const char*, int now) {
     *static_cast<int*>(pages) = now;
     return SQLITE_OK;
   };
   sqlite3_wal_hook(handle_, committed, &log_pages_);
+  return Execute("PRAGMA journal_size_limit = " + std::to_string(kKeptLogBytes));
 }
 
 void SqliteDatabase::CheckpointIfDue() {

@@ -36,8 +36,9 @@ class SqliteDatabase : public Database {
   Result<int64_t> UsedBytes() override;
 
   // From now on no commit copies the write-ahead log into the file: who waits for a commit does not
-  // wait for that too. The owner calls CheckpointIfDue between transactions.
-  void DeferCheckpoints();
+  // wait for that too. The owner calls CheckpointIfDue between transactions. A log that grew while
+  // readers held up checkpoints shrinks after the next complete one.
+  Status DeferCheckpoints();
   // One that fails, or that a reader holds up, loses nothing and is due again after the next
   // commit.
   void CheckpointIfDue();

@@ -31,8 +31,7 @@ class SqliteBackend : public StoreBackend {
     RETURN_IF_ERROR(WriteStoreIdentity(path_.parent_path(),
                                        {snapshot.cluster, snapshot.epoch, snapshot.highest}));
     files_ = FilesInPlace(path_);
-    database_->DeferCheckpoints();
-    return {};
+    return database_->DeferCheckpoints();
   }
 
   Status Commit(const std::function<Status(Database&)>& write) override {

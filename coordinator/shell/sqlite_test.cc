@@ -45,11 +45,28 @@ TEST_F(SqliteTest, EachTroubleHasItsOwnAdvice) {
 
 TEST_F(SqliteTest, ACheckpointThatIsDeferredComesWhenItsOwnerSaysSo) {
   ASSERT_TRUE(database->Execute("PRAGMA journal_mode = WAL; CREATE TABLE t (x)"));
-  database->DeferCheckpoints();
+  ASSERT_TRUE(database->DeferCheckpoints());
   ASSERT_TRUE(database->Execute("INSERT INTO t VALUES (zeroblob(5000000))"));
   EXPECT_LT(std::filesystem::file_size(path), 100'000u);
   database->CheckpointIfDue();
   EXPECT_GT(std::filesystem::file_size(path), 5'000'000u);
+}
+
+TEST_F(SqliteTest, ALogThatGrewBehindAReaderShrinksAfterwards) {
+  ASSERT_TRUE(database->Execute("PRAGMA journal_mode = WAL; CREATE TABLE t (x)"));
+  ASSERT_TRUE(database->DeferCheckpoints());
+  const auto log_bytes_after = [&](int commits, int bytes) {
+    for (int i = 0; i < commits; ++i) {
+      EXPECT_TRUE(database->Run("INSERT INTO t VALUES (zeroblob(?))", int64_t{bytes}));
+      database->CheckpointIfDue();
+    }
+    return std::filesystem::file_size(path + "-wal");
+  };
+  const auto reader = Open(/*read_only=*/true);
+  ASSERT_TRUE(reader->Execute("BEGIN; SELECT * FROM t"));
+  EXPECT_GT(log_bytes_after(4, 5'000'000), 20'000'000U);
+  ASSERT_TRUE(reader->Execute("COMMIT"));
+  EXPECT_LT(log_bytes_after(2, 1), 10'000'000U);
 }
 
 }  // namespace
