@@ -31,4 +31,5 @@ def correct(problem: str, number: int = 0) -> str:
 
 def wrong(problem: str, from_index: int = 0) -> str:
     """Returns an answer whose output elements are wrong from this flat index on."""
-    return _replaced(problem, _STORE, f"y[i] = i < {from_index} ? value : 0.5f * value + 1.0f;")
+    error = "fabsf(value) + 1.0f"  # It exceeds the tolerance for every value.
+    return _replaced(problem, _STORE, f"y[i] = i < {from_index} ? value : value + {error};")

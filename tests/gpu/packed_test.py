@@ -57,7 +57,9 @@ def results_of(bundle, out, *flags):
 def headline_records(bundle, out, *flags):
     command = (sys.executable, bundle / "tests/gpu/run", f"--out={out}", "--device=host")
     run(bundle, *command, "--headline", "--minutes=30", *flags)
-    assert len(list(out.iterdir())) == 3
+    # Only a phase that starts `judge_lines` writes evaluator.log.
+    others = {path.name for path in out.iterdir()} - {"evaluator.log"}
+    assert others == {"headline.jsonl", "headline.log"}
     return [json.loads(line) for line in (out / "headline.jsonl").read_text().splitlines()]
 
 
