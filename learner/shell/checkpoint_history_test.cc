@@ -92,6 +92,16 @@ TEST_F(CheckpointHistoryTest, KeepsValidatedWeightsWithoutTheirOptimizer) {
             "there is no checkpoint at step 3 of run 1: it keeps the steps 0, 2, 4, 6, 8, 10, 11");
 }
 
+TEST_F(CheckpointHistoryTest, AnExportsWeightsOutlastLaterSteps) {
+  for (const uint64_t step : {4, 10}) {  // The first is resumable, and the second only validated.
+    Train(step - 2, step);
+    const auto weights = WeightsToExport(directory_.path(), {.run = run_, .step = step});
+    ASSERT_TRUE(weights);
+    Train(step + 1, step + 3);
+    EXPECT_TRUE(ReadFile(*weights / "a.safetensors")) << *weights;
+  }
+}
+
 TEST_F(CheckpointHistoryTest, ContinuesOnlyFromAResumableStepOfAnEndedRun) {
   Train(0, 7);
   const auto find = [&](uint64_t step, WeightsUse use) {
