@@ -88,7 +88,8 @@ def test_a_run_asks_for_triton_and_its_champion_is_exported(cluster, server):
     (cluster / "run.yaml").write_text(json.dumps(run))
     server.requests.clear()
     command(cluster, "run", "run.yaml")
-    first, *_, last = (request["messages"][-1]["content"] for request in server.requests)
+    chats = [request for request in server.requests if request["path"] != "/v1/models"]
+    first, *_, last = (request["messages"][-1]["content"] for request in chats)
     assert "def solve(" in first and "wrong_output" in last
     best = command(cluster, "best", "1", "--json")
     [row] = json.loads(best)["rows"]
