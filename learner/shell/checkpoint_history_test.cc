@@ -4,6 +4,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <chrono>
+#include <cstdlib>
+#include <future>
 #include <string>
 #include <vector>
 
@@ -65,7 +68,7 @@ class CheckpointHistoryTest : public testing::Test {
   std::string Exported(uint64_t step) const {
     const auto weights = WeightsToExport(directory_.path(), {.run = run_, .step = step});
     if (!weights) return weights.error().message;
-    const std::string bytes = ReadFile(*weights / "a.safetensors").value();
+    const std::string bytes = ReadFile(weights->path / "a.safetensors").value();
     return bytes.substr(0, bytes.find(' '));
   }
 
@@ -93,13 +96,43 @@ TEST_F(CheckpointHistoryTest, KeepsValidatedWeightsWithoutTheirOptimizer) {
 }
 
 TEST_F(CheckpointHistoryTest, AnExportsWeightsOutlastLaterSteps) {
-  for (const uint64_t step : {4, 10}) {  // The first is resumable, and the second only validated.
-    Train(step - 2, step);
-    const auto weights = WeightsToExport(directory_.path(), {.run = run_, .step = step});
-    ASSERT_TRUE(weights);
-    Train(step + 1, step + 3);
-    EXPECT_TRUE(ReadFile(*weights / "a.safetensors")) << *weights;
+  RemoveAbandonedPins(directory_.path());
+  for (uint64_t step = 0; step < 20; step += 5) {  // The history keeps only the even steps.
+    Train(step, step);
+    const auto newest = WeightsToExport(directory_.path(), {.run = run_});
+    const auto named = WeightsToExport(directory_.path(), {.run = run_, .step = step});
+    Train(step + 1, step + 4);
+    RemoveAbandonedPins(directory_.path());
+    for (const ExportWeights& weights : {newest.value(), named.value()})
+      EXPECT_THAT(ReadFile(weights.path / "a.safetensors").value_or(""),
+                  testing::StartsWith(fmt::format("1.{} ", step)));
   }
+  EXPECT_TRUE(std::filesystem::is_empty(directory_.path() / "pins"));
+}
+
+TEST_F(CheckpointHistoryTest, AnExportFindsWholeWeightsWhileTheLearnerPrunes) {
+  RemoveAbandonedPins(directory_.path());
+  Train(0, 0);
+  const auto training = std::async(std::launch::async, [&] { Train(1, 60); });
+  while (training.wait_for(std::chrono::seconds(0)) != std::future_status::ready) {
+    const auto weights = WeightsToExport(directory_.path(), {.run = run_});
+    ASSERT_TRUE(weights) << weights.error().message;
+    EXPECT_THAT(ReadFile(weights->path / "a.safetensors").value_or(""),
+                testing::StartsWith(weights->path.stem().string() + " "));
+  }
+}
+
+TEST_F(CheckpointHistoryTest, AKilledExportLeavesNoLinks) {
+  RemoveAbandonedPins(directory_.path());
+  Train(0, 1);
+  const auto export_and_die = [&] {
+    const auto weights = WeightsToExport(directory_.path(), {.run = run_});
+    std::_Exit(weights ? 0 : 1);
+  };
+  EXPECT_EXIT(export_and_die(), testing::ExitedWithCode(0), "");
+  ASSERT_FALSE(std::filesystem::is_empty(directory_.path() / "pins"));
+  RemoveAbandonedPins(directory_.path());
+  EXPECT_TRUE(std::filesystem::is_empty(directory_.path() / "pins"));
 }
 
 TEST_F(CheckpointHistoryTest, ContinuesOnlyFromAResumableStepOfAnEndedRun) {

@@ -31,17 +31,13 @@ Result<ExportState> WriteExport(const std::filesystem::path& directory,
     return Fail(ErrorCode::kInvalidInput,
                 fmt::format("the learner has no checkpoint of run {}", request.run.value()));
   if (!weights) return tl::unexpected(weights.error());
-  // The learner prunes checkpoints while it trains, so the export reads links of its own.
-  const std::filesystem::path pinned = folder / weights->filename();
   RETURN_IF_ERROR(MakeDirectories(folder));
-  if (const Status linked = LinkWeights(*weights, pinned); !linked)
-    return Fail(ErrorCode::kExhausted, linked.error().message);
-  RETURN_IF_ERROR(write(pinned, folder / kExportedModel, request.merge, stop));
+  RETURN_IF_ERROR(write(weights->path, folder / kExportedModel, request.merge, stop));
   ASSIGN_OR_RETURN(const auto names, ListFilesBelow(folder / kExportedModel));
   ASSIGN_OR_RETURN(auto files, DescribeFiles(folder / kExportedModel, names));
   if (files.empty()) return Fail(ErrorCode::kInternal, "the export wrote no file");
-  LogInfo("model_exported", {{"run", request.run}, {"version", weights->stem().string()}});
-  return ExportState{weights->stem().string(), std::move(files)};
+  LogInfo("model_exported", {{"run", request.run}, {"version", weights->path.stem().string()}});
+  return ExportState{weights->path.stem().string(), std::move(files)};
 }
 
 bool IsComplete(const std::shared_future<Result<ExportState>>& result) {
@@ -73,6 +69,7 @@ ExportStore::ExportStore(std::filesystem::path directory, WriteModel write, Fetc
     : directory_(std::move(directory)), write_(std::move(write)), fetch_(std::move(fetch)) {
   std::error_code ignored;
   std::filesystem::remove_all(directory_ / kExportsFolder, ignored);
+  RemoveAbandonedPins(directory_);
 }
 
 Result<ExportState> ExportStore::Prepare(TimePoint now, const PrepareExport& request) {
@@ -122,6 +119,7 @@ void ExportStore::Expire(TimePoint now) {
   for (const auto& [key, entry] : exports_)
     if (now - entry.used >= kIdleLimit) idle.push_back(key);
   for (const std::string& key : idle) Discard(key);
+  RemoveAbandonedPins(directory_);
 }
 
 }  // namespace warpsmith

@@ -43,7 +43,8 @@ class ExportStore {
   [[nodiscard]] Result<ExportState> Prepare(TimePoint now, const PrepareExport& request);
   [[nodiscard]] Result<ExportBytes> Read(TimePoint now, const ReadExport& request);
   void Discard(const std::string& key);
-  // Discards the exports that no client has asked for within kIdleLimit.
+  // Discards the exports that no client has asked for within kIdleLimit, and unpins the checkpoints
+  // of killed exports.
   void Expire(TimePoint now);
 
  private:

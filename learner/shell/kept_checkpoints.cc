@@ -53,8 +53,8 @@ std::optional<CheckpointPlace> PlaceOfStep(const std::filesystem::path& director
   return found ? std::optional(std::move(found.mapped())) : std::nullopt;
 }
 
-Result<std::filesystem::path> WeightsOfStep(const std::filesystem::path& directory, RunId run,
-                                            uint64_t step) {
+Result<CheckpointPlace> PlaceOfStepOnDisk(const std::filesystem::path& directory, RunId run,
+                                          uint64_t step) {
   const std::optional<CheckpointPlace> place = PlaceOfStep(directory, run, step);
   if (!place) {
     ASSIGN_OR_RETURN(const KeptCheckpoints kept, ListKeptCheckpoints(directory, run));
@@ -66,7 +66,13 @@ Result<std::filesystem::path> WeightsOfStep(const std::filesystem::path& directo
                 fmt::format("{} has only the manifest of step {}, whose weights are in object "
                             "storage",
                             place->folder.string(), step));
-  return CheckpointFolder::CheckedWeights(place->folder, place->version);
+  return *place;
+}
+
+Result<std::filesystem::path> WeightsOfStep(const std::filesystem::path& directory, RunId run,
+                                            uint64_t step) {
+  ASSIGN_OR_RETURN(const CheckpointPlace place, PlaceOfStepOnDisk(directory, run, step));
+  return CheckpointFolder::CheckedWeights(place.folder, place.version);
 }
 
 }  // namespace warpsmith

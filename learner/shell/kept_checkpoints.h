@@ -25,8 +25,13 @@ struct CheckpointPlace {
 [[nodiscard]] std::optional<CheckpointPlace> PlaceOfStep(const std::filesystem::path& directory,
                                                          RunId run, uint64_t step);
 
-// Returns the verified weights of a step. kInvalidInput lists the steps that the run keeps instead.
-// kNotFound: the directory has no checkpoint of the run, or only the manifest of this one.
+// Does the same for a step whose weights are on disk. kInvalidInput lists the steps that the run
+// keeps instead. kNotFound: the directory has no checkpoint of the run, or only the manifest of
+// this one.
+[[nodiscard]] Result<CheckpointPlace> PlaceOfStepOnDisk(const std::filesystem::path& directory,
+                                                        RunId run, uint64_t step);
+
+// Returns the verified weights at that place.
 [[nodiscard]] Result<std::filesystem::path> WeightsOfStep(const std::filesystem::path& directory,
                                                           RunId run, uint64_t step);
 

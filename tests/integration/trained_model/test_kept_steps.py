@@ -80,5 +80,7 @@ def test_full_a_live_run_is_exported_but_not_scored(dice):  # noqa: F811
     [run] = dice.submit_recipe({**RL, "checkpoints": {"every_steps": 1}, "budget": {"steps": 1000}})
     await_("two steps", lambda: dice.client.run(run)["version"]["step"] >= 2, 600)
     assert not torch.equal(exported(dice, run, 1), exported(dice, run, 2))
+    dice.call("export", run, "-o", "newest")  # The learner prunes that checkpoint meanwhile.
+    assert list((dice.folder / "newest").glob("*.safetensors"))
     assert "has not ended" in dice.call("score", "tasks.yaml", "--run", run, status=2)
     dice.call("cancel", run)

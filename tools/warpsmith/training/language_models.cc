@@ -42,19 +42,20 @@ Result<int> ExportHere(const ExportModelOptions& options, const std::string& out
       FailureOf(Client::Connect(address.substr(0, address.find('\n'))).and_then([&](Client client) {
         return client.Ask<RunStatus>(GetRun{RunId(options.run)}, std::chrono::seconds(2));
       }));
-  if (!failure.empty() && !options.step && (!weights || weights->stem().string().ends_with(".0")))
+  if (!failure.empty() && !options.step &&
+      (!weights || weights->path.stem().string().ends_with(".0")))
     return NothingTrained(failure);
   if (!weights && weights.error().code == ErrorCode::kNotFound)
     return CheckpointsAreElsewhere(weights.error());
   if (!weights) return tl::unexpected(weights.error());
-  WarnOfFailure(failure, weights->stem());
+  WarnOfFailure(failure, weights->path.stem());
   if (options.best)
     RETURN_IF_ERROR(
-        WriteStdout(fmt::format("best checkpoint: version {}\n", weights->stem().string())));
-  std::vector<std::string> arguments{*weights, output};
+        WriteStdout(fmt::format("best checkpoint: version {}\n", weights->path.stem().string())));
+  std::vector<std::string> arguments{weights->path, output};
   if (options.merge) arguments.emplace_back("--merge");
   ASSIGN_OR_RETURN(const int status, RunEngineModule("export", arguments));
-  const std::string version = weights->stem();
+  const std::string version = weights->path.stem();
   if (status == 0)
     fmt::print(stderr, "exported step {} of run {} to {}\n", version.substr(version.find('.') + 1),
                options.run, output);
