@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """A Llama model of Hugging Face as the one file that llama.cpp reads.
 
-    gguf_of.py REPOSITORY PRE_TOKENIZER FILE
+    gguf_of.py FOLDER PRE_TOKENIZER FILE
 
-Needs gguf and huggingface_hub. llama.cpp's own converter knows every architecture and is in no package; this one
+Needs gguf. llama.cpp's own converter knows every architecture and is in no package; this one
 knows Llama's, with weights in bfloat16 and a byte-level BPE tokenizer.
 """
 import json
@@ -12,7 +12,6 @@ import sys
 
 import gguf
 import gguf.utility
-import huggingface_hub
 import numpy
 
 
@@ -40,9 +39,8 @@ def add_vocabulary(writer, folder):
     gguf.SpecialVocab(folder, load_merges=True, n_vocab=len(tokens)).add_to_gguf(writer)
 
 
-def main(repository, pre_tokenizer, file):
-    folder = pathlib.Path(huggingface_hub.snapshot_download(
-        repository, allow_patterns=["*.json", "model.safetensors"], ignore_patterns=["*/*"]))
+def main(folder, pre_tokenizer, file):
+    folder = pathlib.Path(folder)
     config = json.loads((folder / "config.json").read_text())
     heads, kv_heads = config["num_attention_heads"], config["num_key_value_heads"]
     writer = gguf.GGUFWriter(file, "llama")
