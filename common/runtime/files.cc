@@ -18,6 +18,8 @@ namespace {
 
 namespace fs = std::filesystem;
 
+constexpr const char* kLockFile = "lock";
+
 std::string TempPattern(const char* parent, std::string_view prefix) {
   return std::string(parent && *parent ? parent : "/tmp") + "/" + std::string(prefix) + "-XXXXXX";
 }
@@ -134,7 +136,7 @@ Status MakeDirectories(const fs::path& path) {
 }
 
 Result<UniqueFd> LockDirectory(const fs::path& directory, std::string_view user) {
-  const fs::path path = directory / "lock";
+  const fs::path path = directory / kLockFile;
   UniqueFd lock(::open(path.c_str(), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0644));
   if (!lock.valid()) return FileError("open", path, errno);
   GiveToOwnerOfFolder(lock.get(), path);
@@ -143,6 +145,14 @@ Result<UniqueFd> LockDirectory(const fs::path& directory, std::string_view user)
   return Fail(ErrorCode::kExhausted, "another " + std::string(user) + " runs in " +
                                          directory.string() +
                                          "; stop it, or choose another --directory");
+}
+
+Result<UniqueFd> ShareDirectoryLock(const fs::path& directory) {
+  const fs::path path = directory / kLockFile;
+  UniqueFd lock(::open(path.c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC));
+  if (!lock.valid()) return FileError("open", path, errno);
+  if (TEMP_FAILURE_RETRY(::flock(lock.get(), LOCK_SH)) != 0) return FileError("lock", path, errno);
+  return lock;
 }
 
 Status WriteFileAtomically(const fs::path& path, std::string_view bytes, Sync sync,
@@ -175,6 +185,10 @@ Result<TempDirectory> TempDirectory::MakeForSockets(std::string_view prefix) {
   const std::string pattern = TempPattern(std::getenv("TMPDIR"), prefix);
   const bool fits = pattern.starts_with('/') && pattern.size() <= kMaxFolderBytes;
   return MakeFrom(fits ? pattern : TempPattern(nullptr, prefix));
+}
+
+Result<TempDirectory> TempDirectory::MakeIn(const fs::path& parent, std::string_view prefix) {
+  return MakeFrom(TempPattern(parent.c_str(), prefix));
 }
 
 Result<TempDirectory> TempDirectory::MakeFrom(std::string pattern) {

@@ -40,6 +40,10 @@ Status MakeDirectories(const std::filesystem::path& path);
 // process. kExhausted: another has it, and the message names it by `user`.
 Result<UniqueFd> LockDirectory(const std::filesystem::path& directory, std::string_view user);
 
+// Waits until no process holds the lock of LockDirectory, and then shares it with other callers of
+// this function. kNotFound: nobody has ever locked the folder.
+Result<UniqueFd> ShareDirectoryLock(const std::filesystem::path& directory);
+
 // A folder that goes, with all in it, when this object does.
 class TempDirectory {
  public:
@@ -48,6 +52,8 @@ class TempDirectory {
   // Leaves room for a socket's name of 40 bytes in an absolute path, and uses /tmp if TMPDIR does
   // not. The whole path of a Unix socket has at most 107 bytes.
   static Result<TempDirectory> MakeForSockets(std::string_view prefix);
+  // Makes the folder in `parent`, which must exist.
+  static Result<TempDirectory> MakeIn(const std::filesystem::path& parent, std::string_view prefix);
   TempDirectory() = default;
   TempDirectory(TempDirectory&& other) noexcept;
   TempDirectory& operator=(TempDirectory&& other) noexcept;

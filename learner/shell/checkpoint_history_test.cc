@@ -4,10 +4,12 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdlib>
 #include <future>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "common/model/runs/policy_kind.h"
@@ -26,6 +28,11 @@ namespace {
 // resumable every 4.
 class CheckpointHistoryTest : public testing::Test {
  protected:
+  [[nodiscard]] bool HasPins() const {
+    return std::ranges::any_of(std::filesystem::directory_iterator(directory_.path() / "pins"),
+                               [](const auto& entry) { return entry.is_directory(); });
+  }
+
   static Status WriteShards(const std::filesystem::path& path, const PolicyVersion& version) {
     std::string sums;
     for (const auto& [name, size] :
@@ -107,7 +114,7 @@ TEST_F(CheckpointHistoryTest, AnExportsWeightsOutlastLaterSteps) {
       EXPECT_THAT(ReadFile(weights.path / "a.safetensors").value_or(""),
                   testing::StartsWith(fmt::format("1.{} ", step)));
   }
-  EXPECT_TRUE(std::filesystem::is_empty(directory_.path() / "pins"));
+  EXPECT_FALSE(HasPins());
 }
 
 TEST_F(CheckpointHistoryTest, AnExportFindsWholeWeightsWhileTheLearnerPrunes) {
@@ -122,6 +129,20 @@ TEST_F(CheckpointHistoryTest, AnExportFindsWholeWeightsWhileTheLearnerPrunes) {
   }
 }
 
+TEST_F(CheckpointHistoryTest, ASweepNeverTakesThePinOfAStartingExport) {
+  RemoveAbandonedPins(directory_.path());
+  Train(0, 0);
+  const std::jthread sweeper([&](const std::stop_token& stop) {
+    while (!stop.stop_requested()) RemoveAbandonedPins(directory_.path());
+  });
+  for (int round = 0; round < 500; ++round) {
+    const auto weights = WeightsToExport(directory_.path(), {.run = run_});
+    ASSERT_TRUE(weights) << weights.error().message;
+    ASSERT_TRUE(weights->pin) << round;
+    ASSERT_TRUE(ReadFile(weights->path / "a.safetensors")) << round;
+  }
+}
+
 TEST_F(CheckpointHistoryTest, AKilledExportLeavesNoLinks) {
   RemoveAbandonedPins(directory_.path());
   Train(0, 1);
@@ -130,9 +151,9 @@ TEST_F(CheckpointHistoryTest, AKilledExportLeavesNoLinks) {
     std::_Exit(weights ? 0 : 1);
   };
   EXPECT_EXIT(export_and_die(), testing::ExitedWithCode(0), "");
-  ASSERT_FALSE(std::filesystem::is_empty(directory_.path() / "pins"));
+  ASSERT_TRUE(HasPins());
   RemoveAbandonedPins(directory_.path());
-  EXPECT_TRUE(std::filesystem::is_empty(directory_.path() / "pins"));
+  EXPECT_FALSE(HasPins());
 }
 
 TEST_F(CheckpointHistoryTest, ContinuesOnlyFromAResumableStepOfAnEndedRun) {
@@ -233,7 +254,8 @@ TEST(CheckpointHistory, ALearnerKeepsItsStepsByDefaultAcrossRestarts) {
   std::vector<uint64_t> steps;
   for (const KeptCheckpoint& one : kept.checkpoints) steps.push_back(one.version.step);
   EXPECT_THAT(steps, testing::ElementsAre(20, 40, 41, 42, 43));
-  EXPECT_THAT(ReadFile(WeightsOfStep(story.folder.path(), story.run, 20).value()).value(),
+  EXPECT_THAT(ReadFile(WeightsOfChoice(story.folder.path(), {.run = story.run, .step = 20}).value())
+                  .value(),
               testing::EndsWith("39.1\n"));
 }
 

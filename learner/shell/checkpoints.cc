@@ -272,12 +272,6 @@ Status CheckpointFolder::WriteInto(const fs::path& folder, Checkpoint checkpoint
   return unopened.Write(std::move(checkpoint), save);
 }
 
-Result<fs::path> CheckpointFolder::NewestWeights(const fs::path& folder) {
-  const auto newest = NewestFiles(folder);
-  if (!newest) return Fail(ErrorCode::kNotFound, folder.string() + " holds no checkpoint");
-  return CheckedWeights(folder, newest->version);
-}
-
 Result<fs::path> CheckpointFolder::CheckedWeights(const fs::path& folder,
                                                   const PolicyVersion& version) {
   CheckpointFolder unopened;

@@ -82,12 +82,9 @@ class CheckpointFolder {
   static std::filesystem::path ValidatingOf(const std::filesystem::path& folder) {
     return folder / "validating";
   }
-  // These two change nothing in the folder, so a learner may be writing to it meanwhile. The first
-  // returns the weights of the newest checkpoint after checking them against its manifest.
-  [[nodiscard]] static Result<std::filesystem::path> NewestWeights(
-      const std::filesystem::path& folder);
+  // These four change nothing in the folder, so a learner may be writing to it meanwhile.
   static bool HasFinished(const std::filesystem::path& folder);
-  // These three change nothing either. The versions are ascending.
+  // The versions are ascending.
   [[nodiscard]] static std::vector<PolicyVersion> VersionsIn(const std::filesystem::path& folder);
   [[nodiscard]] static Result<std::filesystem::path> CheckedWeights(
       const std::filesystem::path& folder, const PolicyVersion& version);

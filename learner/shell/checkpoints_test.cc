@@ -169,7 +169,8 @@ TEST_F(CheckpointsTest, ShardsAreForkedAndPrunedBesideTheFilesOfAnEarlierRelease
   folder.Prune(1);
   EXPECT_FALSE(fs::exists(Path("3.5.safetensors")));
   EXPECT_FALSE(fs::exists(Path("3.6.shards")));
-  EXPECT_EQ(CheckpointFolder::NewestWeights(folder.path()).value_or(""), Path("4.6.shards"));
+  EXPECT_EQ(CheckpointFolder::CheckedWeights(folder.path(), {4, 6}).value_or(""),
+            Path("4.6.shards"));
   EXPECT_EQ(*ReadFile(Path("4.6.shards/second")), "second");
   EXPECT_EQ(Open().newest()->size_bytes, 11u);
 }

@@ -27,6 +27,22 @@ std::map<uint64_t, CheckpointPlace> PlacesByStep(const std::filesystem::path& di
   return places;
 }
 
+Result<CheckpointPlace> PlaceOfStepOnDisk(const std::filesystem::path& directory, RunId run,
+                                          uint64_t step) {
+  const std::optional<CheckpointPlace> place = PlaceOfStep(directory, run, step);
+  if (!place) {
+    ASSIGN_OR_RETURN(const KeptCheckpoints kept, ListKeptCheckpoints(directory, run));
+    return Fail(ErrorCode::kInvalidInput, StepIsNotKept(run, step, kept));
+  }
+  if (std::error_code none;
+      !std::filesystem::exists(CheckpointFolder::WeightsIn(place->folder, place->version), none))
+    return Fail(ErrorCode::kNotFound,
+                fmt::format("{} has only the manifest of step {}, whose weights are in object "
+                            "storage",
+                            place->folder.string(), step));
+  return *place;
+}
+
 }  // namespace
 
 Result<KeptCheckpoints> ListKeptCheckpoints(const std::filesystem::path& directory, RunId run) {
@@ -53,25 +69,19 @@ std::optional<CheckpointPlace> PlaceOfStep(const std::filesystem::path& director
   return found ? std::optional(std::move(found.mapped())) : std::nullopt;
 }
 
-Result<CheckpointPlace> PlaceOfStepOnDisk(const std::filesystem::path& directory, RunId run,
-                                          uint64_t step) {
-  const std::optional<CheckpointPlace> place = PlaceOfStep(directory, run, step);
-  if (!place) {
-    ASSIGN_OR_RETURN(const KeptCheckpoints kept, ListKeptCheckpoints(directory, run));
-    return Fail(ErrorCode::kInvalidInput, StepIsNotKept(run, step, kept));
-  }
-  if (std::error_code none;
-      !std::filesystem::exists(CheckpointFolder::WeightsIn(place->folder, place->version), none))
-    return Fail(ErrorCode::kNotFound,
-                fmt::format("{} has only the manifest of step {}, whose weights are in object "
-                            "storage",
-                            place->folder.string(), step));
-  return *place;
+Result<CheckpointPlace> PlaceOfChoice(const std::filesystem::path& directory,
+                                      const CheckpointChoice& choice) {
+  if (choice.step) return PlaceOfStepOnDisk(directory, choice.run, *choice.step);
+  const std::filesystem::path run = CheckpointFolder::PathOf(directory, choice.run);
+  const std::filesystem::path folder = choice.best ? CheckpointFolder::BestOf(run) : run;
+  const auto newest = CheckpointFolder::NewestFiles(folder);
+  if (!newest) return Fail(ErrorCode::kNotFound, folder.string() + " holds no checkpoint");
+  return CheckpointPlace{folder, newest->version};
 }
 
-Result<std::filesystem::path> WeightsOfStep(const std::filesystem::path& directory, RunId run,
-                                            uint64_t step) {
-  ASSIGN_OR_RETURN(const CheckpointPlace place, PlaceOfStepOnDisk(directory, run, step));
+Result<std::filesystem::path> WeightsOfChoice(const std::filesystem::path& directory,
+                                              const CheckpointChoice& choice) {
+  ASSIGN_OR_RETURN(const CheckpointPlace place, PlaceOfChoice(directory, choice));
   return CheckpointFolder::CheckedWeights(place.folder, place.version);
 }
 

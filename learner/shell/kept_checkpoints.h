@@ -25,14 +25,14 @@ struct CheckpointPlace {
 [[nodiscard]] std::optional<CheckpointPlace> PlaceOfStep(const std::filesystem::path& directory,
                                                          RunId run, uint64_t step);
 
-// Does the same for a step whose weights are on disk. kInvalidInput lists the steps that the run
-// keeps instead. kNotFound: the directory has no checkpoint of the run, or only the manifest of
-// this one.
-[[nodiscard]] Result<CheckpointPlace> PlaceOfStepOnDisk(const std::filesystem::path& directory,
-                                                        RunId run, uint64_t step);
+// Does the same for a step, the best or the newest checkpoint, whose weights must be on disk.
+// kInvalidInput lists the steps that the run keeps instead. kNotFound: the directory has no such
+// checkpoint of the run, or only its manifest.
+[[nodiscard]] Result<CheckpointPlace> PlaceOfChoice(const std::filesystem::path& directory,
+                                                    const CheckpointChoice& choice);
 
 // Returns the verified weights at that place.
-[[nodiscard]] Result<std::filesystem::path> WeightsOfStep(const std::filesystem::path& directory,
-                                                          RunId run, uint64_t step);
+[[nodiscard]] Result<std::filesystem::path> WeightsOfChoice(const std::filesystem::path& directory,
+                                                            const CheckpointChoice& choice);
 
 }  // namespace warpsmith

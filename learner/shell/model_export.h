@@ -21,8 +21,8 @@ struct ExportWeights {
 [[nodiscard]] Result<ExportWeights> WeightsToExport(const std::filesystem::path& directory,
                                                     const CheckpointChoice& choice);
 
-// Removes the links of exports that were killed. It also creates the folder for such links, so that
-// the learner owns that folder, whichever user exports.
+// Removes the links of exports that were killed, unless an export is running. It also creates the
+// folder for such links and its lock, so that the learner owns them, whichever user exports.
 void RemoveAbandonedPins(const std::filesystem::path& directory);
 
 }  // namespace warpsmith

@@ -6,6 +6,7 @@
 
 #include "learner/shell/checkpoints.h"
 #include "learner/shell/cluster_binding.h"
+#include "learner/shell/kept_checkpoints.h"
 #include "learner/shell/testing_story.h"
 
 namespace warpsmith {
@@ -44,7 +45,7 @@ TEST_F(RollBackTest, MovesLaterCheckpointsAsideAndReopensTheRun) {
   EXPECT_EQ(folder.State().version, (PolicyVersion{1, 3})) << "the store has its trajectories";
   EXPECT_TRUE(Versions("run-1/best").empty());
   EXPECT_EQ(Versions("lost/run-1"), (std::vector<PolicyVersion>{{1, 4}, {2, 4}}));
-  EXPECT_TRUE(CheckpointFolder::NewestWeights(directory.path() / "lost/run-1/best"));
+  EXPECT_TRUE(WeightsOfChoice(directory.path() / "lost", {.run = RunId(1), .best = true}));
   EXPECT_EQ(Versions("run-2").size(), 1U) << "the store does not know this run";
   EXPECT_FALSE(*RollBackDirectory(directory.path(), facts));
 }

@@ -13,13 +13,14 @@
 namespace warpsmith {
 namespace {
 
-Result<std::filesystem::path> FindStep(const std::filesystem::path& directory, RunId run,
-                                       uint64_t step, WeightsUse use) {
-  ASSIGN_OR_RETURN(const std::filesystem::path weights, WeightsOfStep(directory, run, step));
+Result<std::filesystem::path> UsableWeights(const std::filesystem::path& directory,
+                                            const CheckpointChoice& choice, WeightsUse use) {
+  ASSIGN_OR_RETURN(std::filesystem::path weights, WeightsOfChoice(directory, choice));
+  if (!choice.step || use == WeightsUse::kWeightsOnly) return weights;
   ASSIGN_OR_RETURN(const Checkpoint checkpoint, CheckpointFolder::ManifestOf(weights));
-  if (use == WeightsUse::kWeightsOnly || !checkpoint.weights_only) return weights;
-  ASSIGN_OR_RETURN(const KeptCheckpoints kept, ListKeptCheckpoints(directory, run));
-  return Fail(ErrorCode::kInvalidInput, StepIsNotResumable(run, step, kept));
+  if (!checkpoint.weights_only) return weights;
+  ASSIGN_OR_RETURN(const KeptCheckpoints kept, ListKeptCheckpoints(directory, choice.run));
+  return Fail(ErrorCode::kInvalidInput, StepIsNotResumable(choice.run, *choice.step, kept));
 }
 
 }  // namespace
@@ -43,10 +44,7 @@ Result<std::filesystem::path> FindWeights(const std::filesystem::path& directory
   if (std::filesystem::exists(folder, ignored) && !CheckpointFolder::HasFinished(folder))
     return Fail(ErrorCode::kUnavailable,
                 fmt::format("run {} has not ended yet", choice.run.value()));
-  Result<std::filesystem::path> weights =
-      choice.step ? FindStep(directory, choice.run, *choice.step, use)
-                  : CheckpointFolder::NewestWeights(choice.best ? CheckpointFolder::BestOf(folder)
-                                                                : folder);
+  Result<std::filesystem::path> weights = UsableWeights(directory, choice, use);
   if (weights) return weights;
   if (choice.step && weights.error().code == ErrorCode::kInvalidInput)
     return Wrap(weights.error(), "policy.start_step");

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "common/model/runs/policy_kind.h"
+#include "learner/shell/kept_checkpoints.h"
 #include "learner/shell/testing_story.h"
 
 namespace warpsmith {
@@ -24,7 +25,7 @@ class ValidatedRun : public testing::Test, public LearnerStory {
     EXPECT_TRUE(Passes());
   }
   std::string BestWeights() {
-    const auto path = CheckpointFolder::NewestWeights(CheckpointFolder::BestOf(RunFolder()));
+    const auto path = WeightsOfChoice(folder.path(), {.run = run, .best = true});
     return path ? ReadFile(*path).value_or("unreadable") : "none";
   }
 };
