@@ -40,8 +40,8 @@ Status MakeDirectories(const std::filesystem::path& path);
 // process. kExhausted: another has it, and the message names it by `user`.
 Result<UniqueFd> LockDirectory(const std::filesystem::path& directory, std::string_view user);
 
-// Waits until no process holds the lock of LockDirectory, and then shares it with other callers of
-// this function. kNotFound: nobody has ever locked the folder.
+// Takes a shared lock on the directory's lock file, and blocks while a process holds it
+// exclusively. Fails with kNotFound if LockDirectory has not created that file yet.
 Result<UniqueFd> ShareDirectoryLock(const std::filesystem::path& directory);
 
 // A folder that goes, with all in it, when this object does.

@@ -25,9 +25,9 @@ struct CheckpointPlace {
 [[nodiscard]] std::optional<CheckpointPlace> PlaceOfStep(const std::filesystem::path& directory,
                                                          RunId run, uint64_t step);
 
-// Does the same for a step, the best or the newest checkpoint, whose weights must be on disk.
-// kInvalidInput lists the steps that the run keeps instead. kNotFound: the directory has no such
-// checkpoint of the run, or only its manifest.
+// Returns the folder and the version of a step's, the best or the newest checkpoint. Fails with
+// kInvalidInput, which lists the kept steps, if the run does not keep the step. Fails with
+// kNotFound if the directory has no such checkpoint, or only the manifest of the step.
 [[nodiscard]] Result<CheckpointPlace> PlaceOfChoice(const std::filesystem::path& directory,
                                                     const CheckpointChoice& choice);
 

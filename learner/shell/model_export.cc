@@ -15,8 +15,8 @@ namespace fs = std::filesystem;
 
 constexpr const char* kPinsFolder = "pins";
 
-// A temporary folder for the links of one export. Exports share the lock of the parent folder,
-// which RemoveAbandonedPins needs for itself.
+// A temporary folder for the links of one export. Each export holds a shared lock on the parent
+// folder, and RemoveAbandonedPins takes an exclusive one.
 struct Pin {
   UniqueFd lock;
   TempDirectory folder;
