@@ -357,6 +357,7 @@ struct ValidateWeights {
   run @0 :UInt64 $Record.type("RunId");
   version @1 :PolicyVersion;
   bestRound @2 :UInt32;  # the round whose weights the learner keeps as the best checkpoint; 0: none
+  laterVersions @3 :List(PolicyVersion);  # Their rounds may start beside that of `version`, in this order.
 }
 
 struct WeightsValidated {

@@ -166,5 +166,5 @@ struct ValidationStatus {
   first @0 :ValidationRound $Record.optional;  # the first complete round
   latest @1 :ValidationRound $Record.optional;  # the last complete round
   best @2 :ValidationRound $Record.optional;  # the round of the best checkpoint
-  running @3 :ValidationRound $Record.optional;
+  running @3 :ValidationRound $Record.optional;  # the oldest running round
 }

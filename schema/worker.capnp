@@ -308,8 +308,9 @@ struct WeightsAnnouncement {
   nextGroup @13 :UInt64;
   # The first place in the task order that the run's start checkpoint had not consumed, or 0.
   consumedGroups @14 :List(UInt64);  # That checkpoint had consumed these later places, ascending.
-  validated @15 :ValidatedWeights $Record.optional;  # A validation round of these was still open.
+  validated @15 :ValidatedWeights $Record.retired;
   cluster @16 :Text;  # as in WelcomeWorker; runs of different clusters can have the same number
+  openRounds @17 :List(ValidatedWeights);  # Their validation rounds were still open. The oldest is first.
 }
 
 struct HeartbeatReply {

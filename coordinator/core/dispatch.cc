@@ -136,8 +136,8 @@ Dispatcher::Admitted Dispatcher::AdmitNextGroup(const Vacancy& vacancy, Training
     lifecycle_.SetTaskAside(run, plan->task, SetAsideReason::kMissingPart, DescribeLack(*missing));
     return Admitted::kTryNext;
   }
-  Worker* home = placement_.ChooseHome(vacancy, *plan, *task,
-                                       validates ? run.validation.running()->device_model : "");
+  Worker* home =
+      placement_.ChooseHome(vacancy, *plan, *task, validates ? run.validation.device_model() : "");
   if (home == nullptr && !validates) return Admitted::kNotNow;
   if (!SpendQuota(state_, outbox_, TenantOf(run.claim()), plan->evaluations()))
     return Admitted::kNoGroup;
@@ -157,7 +157,7 @@ void Dispatcher::AdmitGroup(const Vacancy& vacancy, TrainingRun& run, const Grou
   std::string model = device.name;
   if (IsValidationGroup(plan.group)) {
     model = run.validation.PinDeviceModel(model);
-    outbox_.Put(run.validation.Change());
+    outbox_.PutAll(run.validation.TakeChanges());
   }
   const TaskPtr shelved = state_.tasks.Put(task);
   run.Hold(shelved);
@@ -261,8 +261,8 @@ EpisodeJob Dispatcher::BodyOf(const Job& job, const EpisodePlan& plan) const {
   body.seed = SeedOfGroup(run.spec(), plan.id.group);
   if (run.learns()) body.min_version = run.line.required();
   body.slack_steps = run.SlackSteps(plan.id.group);
-  if (const ValidationRound* round = run.validation.running();
-      round != nullptr && IsValidationGroup(plan.id.group) && ValidatesBesideTraining(run.spec()))
+  if (const ValidationRound* round = run.validation.RunningRoundOf(plan.id.group);
+      round != nullptr && ValidatesBesideTraining(run.spec()))
     body.exact_version = round->version;
   body.done = job.done;
   body.baselines = BaselinesOfGroup(run.spec(), plan.id.group);

@@ -110,7 +110,7 @@ void LearnerHandler::On(TimePoint now, LearnerSaid& event) {
       if (const auto verdict = run.validation.Answer(message, run.line)) {
         outbox_.Durably(SendLearner{event.peer, *verdict});
       } else if (run.validation.Start(message, run.line, ValidatesBesideTraining(run.spec()))) {
-        outbox_.Put(run.validation.Change());
+        outbox_.PutAll(run.validation.TakeChanges());
         state_.jobs.Touch(run.id());
       }
     } else if constexpr (std::is_same_v<Message, TrajectoriesTaken>) {
@@ -257,9 +257,11 @@ void LearnerHandler::ForkLine(TrainingRun& run, const PolicyVersion& from) {
 }
 
 void LearnerHandler::CancelAbandonedRound(TrainingRun& run) {
-  outbox_.Put(run.validation.Change());
-  lifecycle_.CancelEpisodes(run, "the learner lost the weights of its validation round",
-                            IsValidationGroup);
+  outbox_.PutAll(run.validation.TakeChanges());
+  lifecycle_.CancelEpisodes(
+      run, "the learner lost the weights of its validation round", [&](GroupId group) {
+        return IsValidationGroup(group) && run.validation.RunningRoundOf(group) == nullptr;
+      });
 }
 
 void LearnerHandler::OnLearner(TimePoint, RegisterLearner&) {}  // OnRegisterLearner took it

@@ -208,9 +208,8 @@ void Lifecycle::FinishJob(TimePoint now, Job& job) {
     TrainingRun& run = state_.runs.at(episode->id.run);
     run.SetEvaluating(job.id, false);
     if (IsValidationGroup(episode->id.group)) {
-      const auto verdict = run.validation.EndEpisode(job.masked);
-      outbox_.Put(run.validation.Change());
-      if (verdict) SendVerdict(now, *verdict);
+      run.validation.EndEpisode(episode->id.group, job.masked);
+      outbox_.PutAll(run.validation.TakeChanges());
     }
     notifier_.EpisodeEnded(now, run, episode->id.group);
     SettleRun(now, run);
@@ -250,7 +249,8 @@ void Lifecycle::SettleRun(TimePoint now, TrainingRun& run) {
     EndRun(now, run, RunState::kComplete, "");
 }
 
-void Lifecycle::CancelEpisodes(TrainingRun& run, const std::string& why, bool (*chosen)(GroupId)) {
+void Lifecycle::CancelEpisodes(TrainingRun& run, const std::string& why,
+                               const std::function<bool(GroupId)>& chosen) {
   for (JobId id : state_.jobs.OfRun(run.id())) {
     Job& job = *state_.jobs.Find(id);
     if (chosen != nullptr && !chosen(job.episode()->id.group)) continue;
@@ -274,7 +274,7 @@ void Lifecycle::KeepToLimits(TimePoint now, TrainingRun& run) {
 
 void Lifecycle::AbandonRun(TimePoint now, TrainingRun& run, RunState state,
                            const std::string& problem) {
-  if (run.validation.Abandon()) outbox_.Put(run.validation.Change());
+  if (run.validation.Abandon()) outbox_.PutAll(run.validation.TakeChanges());
   CancelEpisodes(run, state == RunState::kFailed ? "its run failed" : "its run was cancelled");
   EndRun(now, run, state, problem);
   // A worker leases many confirmations ahead, which would occupy its device long after a cancel.

@@ -1,6 +1,7 @@
 // Ends leases, attempts, jobs and runs, and decides whether a failed job is retried.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -48,7 +49,8 @@ class Lifecycle {
   // Cancels an evaluation job.
   void CancelList(TimePoint now, Job& job, const std::string& why);
   // If `chosen` is not null, it selects the groups to cancel.
-  void CancelEpisodes(TrainingRun& run, const std::string& why, bool (*chosen)(GroupId) = nullptr);
+  void CancelEpisodes(TrainingRun& run, const std::string& why,
+                      const std::function<bool(GroupId)>& chosen = nullptr);
   void GiveUpOverdueJobs(TimePoint now);
   // Counts and logs the task, unless it is known. The run then draws no group of it.
   void SetTaskAside(TrainingRun& run, const TaskId& task, SetAsideReason reason,

@@ -44,6 +44,10 @@ class Outbox {
   void Put(R&& record) {
     records_.emplace_back(std::forward<R>(record));
   }
+  template <typename R>
+  void PutAll(std::vector<R> records) {
+    for (R& record : records) Put(std::move(record));
+  }
   // Also counts the record towards the limit on results that are not durable yet.
   template <typename R>
   void PutResult(R&& record, size_t bytes) {

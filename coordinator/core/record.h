@@ -299,7 +299,7 @@ struct RunSnapshot {
   std::vector<PolicyVersion> checkpoints;         // ascending
   std::map<TaskId, RewardTrend> trends = {};      // of a run that draws by learning progress
   std::vector<ValidationRound> validations = {};  // by number
-  std::vector<ValidationSample> validation_samples = {};  // of a live run's RoundToResume
+  std::vector<ValidationSample> validation_samples = {};  // of a live run's running rounds
   bool operator==(const RunSnapshot&) const = default;
 };
 

@@ -111,7 +111,7 @@ std::optional<AckSteps> ResultHandler::Take(TimePoint now, Worker& worker, Steps
     StepsAccepted accepted{job->id, plan.id, plan.task, before, std::move(steps)};
     if (TrainingRun& run = state_.runs.at(plan.id.run); validates) {
       run.validation.Score(accepted);
-      outbox_.Put(run.validation.Change());
+      outbox_.PutAll(run.validation.TakeChanges());
     } else if (run.Spend(accepted.steps)) {
       outbox_.Put(run.Change());
     }

@@ -47,6 +47,11 @@ void RoundComparisons::ChooseTask(const TrainingRun& run, OpenComparison& open) 
 }
 
 std::optional<WeightsValidated> RoundComparisons::Advance(TimePoint now, TrainingRun& run) {
+  if (const auto verdict = run.validation.CompleteWithoutComparison()) {
+    open_.erase(run.id());
+    outbox_.PutAll(run.validation.TakeChanges());
+    return verdict;
+  }
   const std::optional<ComparedRounds> with = run.validation.ComparedWith();
   auto found = open_.find(run.id());
   if (found != open_.end() &&
@@ -75,7 +80,7 @@ std::optional<WeightsValidated> RoundComparisons::Advance(TimePoint now, Trainin
   const WeightsValidated verdict =
       run.validation.EndComparison(open.over_first, open.over_best, open.best_lacks_kernels);
   open_.erase(found);
-  outbox_.Put(run.validation.Change());
+  outbox_.PutAll(run.validation.TakeChanges());
   return verdict;
 }
 
@@ -115,7 +120,7 @@ void RoundComparisons::AddJob(TimePoint now, TrainingRun& run, OpenComparison& o
   EvaluationPlan plan{.key = "",
                       .device = ToString(*kind),
                       .body = TimingJobOf(batch),
-                      .model = run.validation.running()->device_model};
+                      .model = run.validation.device_model()};
   plan.body.finalist_of = run.id();
   plan.body.claim.needs = NeedsOfTask(state_, run, *task);
   plan.body.reward_formula = spec.reward_formula;

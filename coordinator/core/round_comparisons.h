@@ -26,8 +26,8 @@ class RoundComparisons {
  public:
   RoundComparisons(ClusterState& state, Outbox& outbox) : state_(state), outbox_(outbox) {}
 
-  // Starts or continues the run's comparison. Returns the message for the learner if that has
-  // completed the round.
+  // Starts or continues the comparison of the run's oldest running round. Returns the message for
+  // the learner if that round is now complete, with or without a comparison.
   [[nodiscard]] std::optional<WeightsValidated> Advance(TimePoint now, TrainingRun& run);
   // Returns the run, which the caller must settle, or null if no comparison awaits the answer.
   [[nodiscard]] TrainingRun* On(TimePoint now, StoreAnswered& event);
@@ -45,7 +45,7 @@ class RoundComparisons {
     std::vector<std::optional<Evaluation>> results;
   };
   struct OpenComparison {
-    // The running round is side 0. The first and the best round share a side if they are the same.
+    // The compared round is side 0. The first and the best round share a side if they are the same.
     std::vector<uint32_t> rounds;
     std::optional<size_t> first_side, best_side;
     PairedTotals over_first{}, over_best{};

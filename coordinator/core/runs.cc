@@ -53,7 +53,7 @@ TrainingRun::TrainingRun(RunSnapshot snapshot)
   // A group or a round can start before its weights' checkpoint is recorded, and must not be
   // sampled from older weights.
   line.Advance(changed_.admitted_version);
-  if (const ValidationRound* round = validation.running()) line.Advance(round->version);
+  if (const auto version = validation.NewestRunningVersion()) line.Advance(*version);
 }
 
 std::vector<DeviceKind> TrainingRun::KindsWithTasks() const {
@@ -280,12 +280,11 @@ std::optional<TaskId> TrainingRun::ValidationTask(uint32_t position) const {
 
 std::optional<GroupPlan> TrainingRun::NextGroup(DeviceKind kind) const {
   const std::span<const uint32_t> held_out = tasks_.ValidationTasks(kind);
-  if (const auto position = validation.NextTask(held_out.size())) {
+  if (const auto group = validation.NextGroup(held_out.size())) {
     const int32_t samples = spec().validation->samples;
     if (LimitOfCluster(room_, Counts(), samples) != AdmissionLimit::kNone) return std::nullopt;
-    return GroupPlan{ValidationGroup(validation.running()->number, *position),
-                     tasks_.IdOf(held_out[*position]), static_cast<uint32_t>(samples),
-                     spec().algorithm.turns};
+    return GroupPlan{*group, tasks_.IdOf(held_out[PositionOfGroup(*group)]),
+                     static_cast<uint32_t>(samples), spec().algorithm.turns};
   }
   if (state() != RunState::kRunning || admitted_all() || trains_on_conversations())
     return std::nullopt;
@@ -323,7 +322,7 @@ void TrainingRun::Admit(const GroupPlan& plan, DeviceKind kind) {
   kinds_ = {kind};
   if (IsValidationGroup(plan.group)) {
     EpisodesStarted(plan.group, plan.task, plan.episodes);
-    return validation.AdmitTask(tasks_.ValidationTasks(kind).size());
+    return validation.AdmitGroup(tasks_.ValidationTasks(kind).size());
   }
   CHECK(plan.group >= next_group(), "groups are admitted in order");
   changed_.next_group = plan.group.value() + 1;

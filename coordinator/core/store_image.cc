@@ -183,9 +183,9 @@ void StoreImage::On(const ConsumptionUndone& record) {
 void StoreImage::On(const ValidationChanged& record) {
   std::vector<ValidationRound>& rounds = Live(record.run).validations;
   if (record.round.number == rounds.size() + 1) rounds.emplace_back();
-  CHECK(record.round.number == rounds.size() && rounds.back().state == ValidationState::kRunning,
-        "only a run's last validation round changes, and only while it runs");
-  rounds.back() = record.round;
+  ValidationRound& round = rounds.at(record.round.number - 1);
+  CHECK(round.state == ValidationState::kRunning, "a validation round changes only while it runs");
+  round = record.round;
 }
 
 RunSnapshot StoreImage::SnapshotOf(const StoredRun& run) const {
@@ -202,10 +202,10 @@ RunSnapshot StoreImage::SnapshotOf(const StoredRun& run) const {
       if (const Judged& judged = *evaluation.turn.judged; IsRewarded(judged.evaluation.outcome))
         row.trends[evaluation.plan.task].Add(judged.reward, run.added.spec.algorithm);
   if (run.changed.live()) {
-    if (const std::optional<uint32_t> round = RoundToResume(run.validations))
-      for (const auto& [turn, stored] : run.samples)
-        if (RoundOfGroup(stored.sample.group) == round)
-          row.validation_samples.push_back(stored.sample);
+    for (const auto& [turn, stored] : run.samples)
+      if (run.validations.at(RoundOfGroup(stored.sample.group) - 1).state ==
+          ValidationState::kRunning)
+        row.validation_samples.push_back(stored.sample);
     return row;
   }
   row.added.packs = {};

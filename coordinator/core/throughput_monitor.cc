@@ -41,11 +41,11 @@ bool AwaitsSlowGroup(const TrainingRun& run) {
   });
 }
 
-// Beside training, the learner waits only when the next round is due.
+// Beside training, the learner waits only when a round is due that cannot start.
 bool LearnerAwaits(const ValidationRound& round, const TrainingRun& run) {
   const auto interval = static_cast<uint64_t>(run.spec().validation->every_steps);
   return !ValidatesBesideTraining(run.spec()) ||
-         run.line.newest().step >= round.version.step + interval;
+         run.line.newest().step >= round.version.step + (kMaxOpenRounds * interval);
 }
 
 }  // namespace

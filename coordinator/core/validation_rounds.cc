@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <ranges>
 #include <utility>
 
 #include "common/base/check.h"
@@ -69,6 +70,14 @@ bool AreSameWeights(const PolicyVersion& one, const PolicyVersion& other, const 
   return one.step == other.step && IsOnLine(one, line) && IsOnLine(other, line);
 }
 
+bool EpisodesHaveEnded(const ValidationRound& round) {
+  return round.episodes > 0 && round.finished_episodes >= round.episodes;
+}
+
+WeightsValidated VerdictOf(RunId run, const ValidationRound& round, const PolicyVersion& version) {
+  return {run, version, round.number, round.best_round == round.number};
+}
+
 }  // namespace
 
 ValidationRounds::ValidationRounds(RunId run, std::optional<ValidationSettings> settings,
@@ -79,15 +88,38 @@ ValidationRounds::ValidationRounds(RunId run, std::optional<ValidationSettings> 
       settings_(std::move(settings)),
       episode_reward_(std::move(episode_reward)),
       rounds_(std::move(rounds)) {
-  const ValidationRound* round = running();
-  if (round == nullptr) return;
-  running_totals_ = RoundTotals(round->fast_threshold);
-  for (const ValidationSample& sample : samples) running_totals_.Add(sample);
+  for (const ValidationRound& round : rounds_)
+    if (round.state == ValidationState::kRunning)
+      running_.emplace(round.number, RoundTotals(round.fast_threshold));
+  for (const ValidationSample& sample : samples)
+    running_.at(RoundOfGroup(sample.group)).Add(sample);
 }
 
 const ValidationRound* ValidationRounds::running() const {
-  const bool runs = !rounds_.empty() && rounds_.back().state == ValidationState::kRunning;
-  return runs ? &rounds_.back() : nullptr;
+  return running_.empty() ? nullptr : &rounds_[running_.begin()->first - 1];
+}
+
+const ValidationRound* ValidationRounds::RunningRoundOf(GroupId group) const {
+  const uint32_t number = RoundOfGroup(group);
+  return running_.contains(number) ? &rounds_[number - 1] : nullptr;
+}
+
+std::optional<PolicyVersion> ValidationRounds::NewestRunningVersion() const {
+  if (running_.empty()) return std::nullopt;
+  return rounds_[running_.rbegin()->first - 1].version;
+}
+
+ValidationRound& ValidationRounds::Change(uint32_t number) {
+  CHECK(running_.contains(number), "only a running validation round changes");
+  changed_.insert(number);
+  return rounds_[number - 1];
+}
+
+std::vector<ValidationChanged> ValidationRounds::TakeChanges() {
+  std::vector<ValidationChanged> records;
+  for (const uint32_t number : std::exchange(changed_, {}))
+    records.push_back({run_, rounds_[number - 1]});
+  return records;
 }
 
 const ValidationRound* ValidationRounds::FindComplete(uint32_t number) const {
@@ -110,80 +142,100 @@ std::optional<ValidationStatus> ValidationRounds::Status() const {
   return status;
 }
 
-WeightsValidated ValidationRounds::VerdictOn(const PolicyVersion& version) const {
-  const ValidationRound& round = rounds_.back();
-  return {run_, version, round.number, round.best_round == round.number};
-}
-
 std::optional<WeightsValidated> ValidationRounds::Answer(const ValidateWeights& request,
                                                          const VersionLine& line) const {
-  const ValidationRound* last = FindComplete(static_cast<uint32_t>(rounds_.size()));
-  if (last == nullptr || !AreSameWeights(last->version, request.version, line)) return std::nullopt;
-  return VerdictOn(request.version);
+  // A later round may be complete before the learner has received this verdict.
+  for (const ValidationRound& round : std::views::reverse(rounds_)) {
+    if (round.state != ValidationState::kComplete) continue;
+    if (AreSameWeights(round.version, request.version, line))
+      return VerdictOf(run_, round, request.version);
+    // The learner has gone back, and may keep this round's checkpoint as its best.
+    if (!IsOnLine(round.version, line)) break;
+  }
+  return std::nullopt;
 }
 
 bool ValidationRounds::Start(const ValidateWeights& request, const VersionLine& line,
                              bool beside_training) {
-  const bool can_be_sampled =
-      beside_training ? IsOnLine(request.version, line) : request.version == line.newest();
-  if (!settings_ || running() != nullptr || !can_be_sampled) return false;
-  if (const ValidationRound* last = FindComplete(static_cast<uint32_t>(rounds_.size()));
-      last != nullptr && IsOnLine(last->version, line) &&
-      last->version.step >= request.version.step)
-    return false;
+  if (!settings_ || (!beside_training && request.version != line.newest())) return false;
   // The round competes with the checkpoint that the learner really has, which may be older than the
   // last verdict if the learner lost files.
-  rounds_.push_back({.number = static_cast<uint32_t>(rounds_.size() + 1),
-                     .version = request.version,
+  const uint32_t best_round = FindComplete(request.best_round) ? request.best_round : 0;
+  bool started = running_.empty() && StartRound(request.version, best_round, line);
+  if (!beside_training || running_.empty() || running()->version != request.version) return started;
+  for (const PolicyVersion& version : request.later_versions)
+    started |= running_.size() < kMaxOpenRounds && StartRound(version, best_round, line);
+  return started;
+}
+
+bool ValidationRounds::StartRound(const PolicyVersion& version, uint32_t best_round,
+                                  const VersionLine& line) {
+  if (!IsOnLine(version, line)) return false;
+  const auto last = std::find_if(rounds_.rbegin(), rounds_.rend(), [](const auto& round) {
+    return round.state != ValidationState::kAbandoned;
+  });
+  if (last != rounds_.rend() && IsOnLine(last->version, line) && last->version.step >= version.step)
+    return false;
+  const auto number = static_cast<uint32_t>(rounds_.size() + 1);
+  rounds_.push_back({.number = number,
+                     .version = version,
                      .fast_threshold = settings_->fast_threshold,
-                     .best_round = FindComplete(request.best_round) ? request.best_round : 0,
-                     .device_model = rounds_.empty() ? "" : rounds_.back().device_model});
-  running_totals_ = RoundTotals(settings_->fast_threshold);
+                     .best_round = best_round,
+                     .device_model = rounds_.empty() ? "" : device_model()});
+  running_.emplace(number, RoundTotals(settings_->fast_threshold));
+  changed_.insert(number);
   return true;
 }
 
-std::optional<uint32_t> ValidationRounds::NextTask(size_t tasks) const {
-  const ValidationRound* round = running();
-  if (round == nullptr || round->tasks >= tasks) return std::nullopt;
-  return round->tasks;
+std::optional<GroupId> ValidationRounds::NextGroup(size_t tasks) const {
+  for (const uint32_t number : std::views::keys(running_))
+    if (const uint32_t admitted = rounds_[number - 1].tasks; admitted < tasks)
+      return ValidationGroup(number, admitted);
+  return std::nullopt;
 }
 
-void ValidationRounds::AdmitTask(size_t tasks) {
-  CHECK(NextTask(tasks).has_value(), "a round admits each task once");
-  ++rounds_.back().tasks;
-  rounds_.back().episodes = static_cast<int64_t>(tasks) * settings_->samples;
+void ValidationRounds::AdmitGroup(size_t tasks) {
+  const std::optional<GroupId> group = NextGroup(tasks);
+  CHECK(group.has_value(), "a round admits each task once");
+  ValidationRound& round = Change(RoundOfGroup(*group));
+  ++round.tasks;
+  round.episodes = static_cast<int64_t>(tasks) * settings_->samples;
 }
 
 const std::string& ValidationRounds::PinDeviceModel(const std::string& offered) {
-  std::string& model = rounds_.back().device_model;
-  if (model.empty()) model = offered;
-  return model;
+  // The last round passes the model on, so it needs one even if it was abandoned.
+  if (device_model().empty()) {
+    rounds_.back().device_model = offered;
+    for (const uint32_t number : std::views::keys(running_)) Change(number).device_model = offered;
+  }
+  return device_model();
 }
 
 void ValidationRounds::Score(const StepsAccepted& accepted) {
-  CHECK(running() != nullptr, "a validation episode belongs to the running round");
+  ValidationRound& round = Change(RoundOfGroup(accepted.id.group));
   for (const Step& step : accepted.steps) {
-    Count(step, rounds_.back().spent);
-    if (const auto* judged = std::get_if<Judged>(&step)) AddEvaluation(*judged, rounds_.back());
+    Count(step, round.spent);
+    if (const auto* judged = std::get_if<Judged>(&step)) AddEvaluation(*judged, round);
   }
-  for (const StoredSample& one : ValidationSamplesOf(accepted)) running_totals_.Add(one.sample);
+  for (const StoredSample& one : ValidationSamplesOf(accepted))
+    running_.at(round.number).Add(one.sample);
 }
 
-void ValidationRounds::Estimate() {
-  const RoundTotals totals = std::exchange(running_totals_, RoundTotals());
-  const ValidationEstimates estimates = totals.Estimates(episode_reward_);
-  if (estimates.fast_p) rounds_.back().fast_p = estimates.fast_p->value;
-  // Release 0.4 stored no samples, so the totals of a round that it started are incomplete.
-  if (totals.evaluations() == rounds_.back().evaluations) rounds_.back().estimates = estimates;
-}
-
-std::optional<WeightsValidated> ValidationRounds::EndEpisode(int64_t masked_evaluations) {
-  CHECK(running() != nullptr, "a validation episode belongs to the running round");
-  ValidationRound& round = rounds_.back();
+void ValidationRounds::EndEpisode(GroupId group, int64_t masked_evaluations) {
+  ValidationRound& round = Change(RoundOfGroup(group));
   round.masked_evaluations += masked_evaluations;
-  if (++round.finished_episodes < round.episodes) return std::nullopt;
-  Estimate();
-  if (AwaitedComparison()) return std::nullopt;
+  ++round.finished_episodes;
+  if (!EpisodesHaveEnded(round)) return;
+  const RoundTotals totals = std::exchange(running_.at(round.number), RoundTotals());
+  const ValidationEstimates estimates = totals.Estimates(episode_reward_);
+  if (estimates.fast_p) round.fast_p = estimates.fast_p->value;
+  // Release 0.4 stored no samples, so the totals of a round that it started are incomplete.
+  if (totals.evaluations() == round.evaluations) round.estimates = estimates;
+}
+
+std::optional<WeightsValidated> ValidationRounds::CompleteWithoutComparison() {
+  if (running_.empty() || !EpisodesHaveEnded(*running()) || AwaitedComparison())
+    return std::nullopt;
   return Complete(/*can_be_timed=*/false);
 }
 
@@ -211,37 +263,49 @@ WeightsValidated ValidationRounds::EndComparison(const PairedTotals& over_first,
                                                  bool best_lacks_kernels) {
   const std::optional<ComparedRounds> with = AwaitedComparison();
   CHECK(with.has_value(), "only a round whose episodes have ended is compared");
-  ValidationEstimates& estimates = *rounds_.back().estimates;
+  ValidationRound& round = Change(running()->number);
+  ValidationEstimates& estimates = *round.estimates;
   const PairedComparison comparison = over_first.Comparison();
   estimates.gain = comparison.gain;
   estimates.gain_tasks = comparison.gain_tasks;
-  if (2 * over_best.Comparison().episodes >= rounds_.back().episodes)
+  if (2 * over_best.Comparison().episodes >= round.episodes)
     estimates.reward_over_best = over_best.RewardDifference();
   return Complete(with->best != 0 && !best_lacks_kernels);
 }
 
 WeightsValidated ValidationRounds::Complete(bool can_be_timed) {
-  ValidationRound& round = rounds_.back();
+  ValidationRound& round = Change(running()->number);
   if (Outscores(round, FindComplete(round.best_round), !episode_reward_.empty(), can_be_timed))
     round.best_round = round.number;
   round.state = ValidationState::kComplete;
-  return VerdictOn(round.version);
+  running_.erase(round.number);
+  for (const uint32_t later : std::views::keys(running_))
+    Change(later).best_round = round.best_round;
+  return VerdictOf(run_, round, round.version);
+}
+
+bool ValidationRounds::AbandonIf(const std::function<bool(const ValidationRound&)>& is_lost) {
+  return std::erase_if(running_, [&](const auto& entry) {
+           if (!is_lost(rounds_[entry.first - 1])) return false;
+           Change(entry.first).state = ValidationState::kAbandoned;
+           return true;
+         }) > 0;
 }
 
 bool ValidationRounds::Abandon() {
-  if (running() == nullptr) return false;
-  rounds_.back().state = ValidationState::kAbandoned;
-  return true;
+  return AbandonIf([](const ValidationRound& /*round*/) { return true; });
 }
 
 bool ValidationRounds::AbandonIfWeightsLost(const VersionLine& line) {
-  return running() != nullptr && !HasNewestWeights(rounds_.back(), line) && Abandon();
+  return AbandonIf([&](const ValidationRound& round) { return !HasNewestWeights(round, line); });
 }
 
 bool ValidationRounds::AbandonIfNotServed(const WeightsAnnouncement& announced) {
-  const ValidationRound* round = running();
-  if (round == nullptr || announced.version <= round->version) return false;
-  return !(announced.validated && announced.validated->version == round->version) && Abandon();
+  return AbandonIf([&](const ValidationRound& round) {
+    return announced.version > round.version &&
+           std::ranges::count(announced.open_rounds, round.version, &ValidatedWeights::version) ==
+               0;
+  });
 }
 
 }  // namespace warpsmith

@@ -22,15 +22,19 @@ class Rounds : public testing::Test {
                         int64_t masked = 0) {
     line.Advance({1, step});
     EXPECT_TRUE(rounds.Start({RunId(1), {1, step}, best_round}, line));
-    rounds.AdmitTask(1);
+    rounds.AdmitGroup(1);
     rounds.Score(InRunningRound(steps));
     for (StoredSample& one : ValidationSamplesOf(InRunningRound(steps))) {
       one.sample.candidate = "kernel";
       samples[rounds.running()->number].push_back(one.sample);
     }
-    if (const auto verdict = rounds.EndEpisode(masked)) return *verdict;
+    if (const auto verdict = EndEpisode(masked)) return *verdict;
     const ComparedRounds with = rounds.AwaitedComparison().value_or(ComparedRounds{});
     return rounds.EndComparison(Against(with.first), Against(with.best), best_lacks_kernels);
+  }
+  std::optional<WeightsValidated> EndEpisode(int64_t masked = 0) {
+    rounds.EndEpisode(ValidationGroup(rounds.running()->number, 0), masked);
+    return rounds.CompleteWithoutComparison();
   }
   // Compares the running round with another one, as if new timings had repeated the old ones.
   PairedTotals Against(uint32_t round) {
@@ -105,7 +109,7 @@ TEST_F(Rounds, ARoundThatWasStartedWithoutSamplesHasNoEstimatesAndGivesNoGain) {
       RunId(1), ValidationSettings{},
       {{.number = 1, .version = {1, 0}, .tasks = 1, .episodes = 1, .evaluations = 1}});
   rounds.Score(InRunningRound(MakeTimedTurn("rest", 2, 1)));
-  ASSERT_TRUE(rounds.EndEpisode(0));
+  ASSERT_TRUE(EndEpisode());
   EXPECT_FALSE(rounds.Status()->latest->estimates);
   Play(1, 0, MakeTimedTurn("second", 3, 1));
   Play(2, 0, MakeTimedTurn("third", 3, 1));
@@ -140,8 +144,8 @@ TEST_F(Rounds, BesideTrainingARoundStartsOnEarlierWeightsButALateRequestStartsNo
   EXPECT_FALSE(rounds.Start(request, line));
   EXPECT_FALSE(rounds.Start({RunId(1), {1, 8}}, line, true));
   ASSERT_TRUE(rounds.Start(request, line, true));
-  rounds.AdmitTask(1);
-  EXPECT_EQ(rounds.EndEpisode(0)->version, request.version);
+  rounds.AdmitGroup(1);
+  EXPECT_EQ(EndEpisode()->version, request.version);
   line.Fork({1, 7}, 2);
   line.Advance({2, 7});
   EXPECT_EQ(rounds.Answer(request, line)->round, 1U);
@@ -155,8 +159,8 @@ TEST_F(Rounds, BesideTrainingARoundEndsOnlyIfTheLearnerNoLongerServesItsWeights)
   ASSERT_TRUE(rounds.Start({RunId(1), {1, 4}}, line, true));
   EXPECT_FALSE(rounds.AbandonIfNotServed({.version = {1, 3}}));
   EXPECT_FALSE(rounds.AbandonIfNotServed({.version = {1, 4}}));
-  EXPECT_FALSE(rounds.AbandonIfNotServed(
-      {.version = {2, 6}, .validated = ValidatedWeights{.version = {1, 4}}}));
+  EXPECT_FALSE(
+      rounds.AbandonIfNotServed({.version = {2, 6}, .open_rounds = {{.version = {1, 4}}}}));
   EXPECT_TRUE(rounds.AbandonIfNotServed({.version = {2, 6}}));
 }
 

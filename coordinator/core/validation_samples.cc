@@ -50,11 +50,6 @@ std::vector<StoredSample> ValidationSamplesOf(const StepsAccepted& accepted) {
   return samples;
 }
 
-std::optional<uint32_t> RoundToResume(std::span<const ValidationRound> rounds) {
-  if (rounds.empty() || rounds.back().state != ValidationState::kRunning) return std::nullopt;
-  return rounds.back().number;
-}
-
 bool ServesSamples(const ValidationRound& round, const GetValidationSamples& request,
                    bool from_core) {
   const bool compares_task = from_core && !request.task.value().empty();

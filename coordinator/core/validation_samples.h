@@ -27,9 +27,6 @@ struct StoredSample {
 // Returns one sample per evaluation, or none for a training episode.
 [[nodiscard]] std::vector<StoredSample> ValidationSamplesOf(const StepsAccepted& accepted);
 
-// Returns the round whose samples a restarted coordinator needs, which is the running one.
-[[nodiscard]] std::optional<uint32_t> RoundToResume(std::span<const ValidationRound> rounds);
-
 // Returns whether the round's samples are served. They are also while it awaits its comparison.
 // The core's own comparison reads a task's samples earlier, once that task's episodes have ended.
 [[nodiscard]] bool ServesSamples(const ValidationRound& round, const GetValidationSamples& request,

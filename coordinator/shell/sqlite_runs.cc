@@ -250,8 +250,9 @@ Status ReadRuns(Database& db, Snapshot& snapshot) {
     if (!run.added.spec.validation) continue;
     ASSIGN_OR_RETURN(run.validations, ReadValidations(db, run.added.run));
     if (!run.changed.live()) continue;
-    if (const std::optional<uint32_t> round = RoundToResume(run.validations)) {
-      ASSIGN_OR_RETURN(auto samples, ReadValidationSamples(db, {run.added.run, *round}));
+    for (const ValidationRound& round : run.validations) {
+      if (round.state != ValidationState::kRunning) continue;
+      ASSIGN_OR_RETURN(auto samples, ReadValidationSamples(db, {run.added.run, round.number}));
       for (StoredSample& one : samples) run.validation_samples.push_back(std::move(one.sample));
     }
   }

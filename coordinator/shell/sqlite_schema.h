@@ -8,7 +8,7 @@ namespace warpsmith {
 
 // Raised with every change of a table. A file of an earlier format is brought to this one when it
 // is opened (kMigrations), one of a later format is refused; neither is ever misread.
-constexpr int kSchemaVersion = 16;
+constexpr int kSchemaVersion = 17;
 
 // Ids and places are 64-bit integers; states and fates are the numbers of their enums; payload
 // and evaluation are wire-encoded records. `ord` is the order of acceptance.
@@ -357,6 +357,8 @@ constexpr std::initializer_list<const char*> kMigrations[] = {
     {kOwnerTables},
     {kTenantColumns},
     {kTurnFlagColumns},
+    // Several validation rounds can be running, whose episodes format 16 would score as one round.
+    {},
 };
 static_assert(std::size(kMigrations) == kSchemaVersion - 1);
 

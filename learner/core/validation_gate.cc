@@ -14,27 +14,29 @@ bool ValidationGate::IsDue(const PolicyVersion& current, bool last) const {
 }
 
 bool ValidationGate::Holds(const PolicyVersion& current, bool last) const {
-  return IsDue(current, last) || (last && aside_);
+  return IsDue(current, last) || (last && !aside_.empty());
 }
 
 bool ValidationGate::NeedsSettingAside(const PolicyVersion& current, bool last) const {
-  return beside_training_ && !aside_ && IsDue(current, last);
+  return beside_training_ && aside_.size() < kMaxOpenRounds && IsDue(current, last);
 }
 
-std::optional<PolicyVersion> ValidationGate::Request(const PolicyVersion& current,
-                                                     bool last) const {
-  if (beside_training_) return aside_;
-  return IsDue(current, last) ? std::optional(current) : std::nullopt;
+std::optional<ValidateWeights> ValidationGate::Request(const PolicyVersion& current,
+                                                       bool last) const {
+  if (!aside_.empty())
+    return ValidateWeights{.version = aside_.front(),
+                           .later_versions = {aside_.begin() + 1, aside_.end()}};
+  if (beside_training_ || !IsDue(current, last)) return std::nullopt;
+  return ValidateWeights{.version = current};
 }
 
 void ValidationGate::SetAside(const PolicyVersion& version) {
   handled_step_ = version.step;
-  aside_ = version;
+  aside_.push_back(version);
 }
 
 void ValidationGate::Pass(const PolicyVersion& version) {
-  handled_step_ = version.step;
-  aside_.reset();
+  if (std::erase(aside_, version) == 0) handled_step_ = version.step;
 }
 
 }  // namespace warpsmith

@@ -3,7 +3,7 @@
 //
 // Workers sample the newest weights, so a learner that went on would mix versions in one round. A
 // run that validates beside training goes on nevertheless, once the learner has set the round's
-// weights aside. It waits only if that round is still open when the next one is due.
+// weights aside. It waits only if kMaxOpenRounds are open when the next one is due.
 //
 // The gate has no durable state. A restarted learner asks again, and the coordinator repeats its
 // verdict.
@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 #include "schema/learner.h"
 
@@ -27,10 +28,11 @@ class ValidationGate {
   // Returns whether the learner must now set its `current` weights aside, and then call SetAside.
   [[nodiscard]] bool NeedsSettingAside(const PolicyVersion& current, bool last) const;
   void SetAside(const PolicyVersion& version);
-  // Returns the weights whose round is open beside training.
-  [[nodiscard]] const std::optional<PolicyVersion>& aside() const { return aside_; }
-  // Returns the weights for which the learner must ask for a round.
-  [[nodiscard]] std::optional<PolicyVersion> Request(const PolicyVersion& current, bool last) const;
+  // Returns the weights whose rounds are open beside training, oldest first.
+  [[nodiscard]] const std::vector<PolicyVersion>& aside() const { return aside_; }
+  // Returns the request that the learner must send. The caller fills in the run and its best round.
+  [[nodiscard]] std::optional<ValidateWeights> Request(const PolicyVersion& current,
+                                                       bool last) const;
   // Records that these weights are validated, and kept if they are the best.
   void Pass(const PolicyVersion& version);
 
@@ -40,7 +42,7 @@ class ValidationGate {
   uint64_t every_steps_ = 0;  // It is 0 if the run has no validation.
   bool beside_training_ = false;
   std::optional<uint64_t> handled_step_;  // Its weights have passed or were set aside.
-  std::optional<PolicyVersion> aside_;
+  std::vector<PolicyVersion> aside_;
 };
 
 }  // namespace warpsmith

@@ -363,13 +363,15 @@ void CheckpointFolder::Acknowledged(const PolicyVersion& version) const {
 }
 
 void CheckpointFolder::Prune(size_t keep) {
+  while (versions_.size() > keep) Remove(versions_.front());
+}
+
+void CheckpointFolder::Remove(PolicyVersion version) {
   std::error_code ignored;
-  while (versions_.size() > keep) {
-    fs::remove(Path(versions_.front(), ".json"), ignored);
-    fs::remove_all(WeightsPath(versions_.front()), ignored);
-    versions_.erase(versions_.begin());
-  }
-  if (versions_.empty()) newest_.reset();
+  fs::remove(Path(version, ".json"), ignored);
+  fs::remove_all(WeightsPath(version), ignored);
+  std::erase(versions_, version);
+  if (newest_ && newest_->version == version) newest_.reset();
 }
 
 void CheckpointFolder::RemovePublished() const {

@@ -6,7 +6,7 @@
 //   published               what workers pull of the newest, a file or a folder of shards; made
 //                           anew at each start
 //   best/                   a folder of this kind with the best checkpoint of a validated run
-//   validating/             another, with the checkpoint whose round is open beside training
+//   validating/             another, with the checkpoints whose rounds are open beside training
 //   resumable/, weights/    earlier steps of a language model (checkpoint_history.h)
 //   finished                the run has ended: whoever finds a run of this number again finds
 //                           another
@@ -137,6 +137,8 @@ class CheckpointFolder {
 
   // Removes all but the newest `keep`.
   void Prune(size_t keep);
+  // Removes one version. If that was the newest, newest() is empty until the next one is written.
+  void Remove(PolicyVersion version);
   void RemovePublished() const;
   Status MarkFinished();
   // Renames the folder out of the way.

@@ -180,7 +180,8 @@ void Learner::On(const WeightsValidated& message) {
   const auto found = runs_.find(message.run);
   if (found == runs_.end()) return;
   Run& run = *found->second;
-  if (message.version != run.ValidationRequest()) return;
+  const auto request = run.ValidationRequest();
+  if (!request || message.version != request->version) return;
   run.verdict = message;
   if (run.state == Run::State::kUnkept) run.state = Run::State::kReady;
 }

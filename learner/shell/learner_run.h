@@ -71,8 +71,8 @@ struct LearnerRun {
   std::optional<TaskPackFetch> task_fetch;  // It precedes the opening.
   TimePoint next_attempt{};
   ValidationGate gate;
-  std::optional<ValidatedWeights> weights_aside;  // They are those of the gate's `aside`.
-  std::optional<WeightsValidated> verdict;        // It waits until the trainer is free.
+  std::vector<ValidatedWeights> weights_aside;  // They are those of the gate's `aside`.
+  std::optional<WeightsValidated> verdict;      // It waits until the trainer is free.
   uint32_t best_round = 0;
   TimePoint next_validation_request{};
 
@@ -80,9 +80,13 @@ struct LearnerRun {
     return announcement && intake->saved() &&
            gate.Holds(intake->line().current(), intake->complete());
   }
-  [[nodiscard]] std::optional<PolicyVersion> ValidationRequest() const {
-    if (!announcement || !(gate.aside() || intake->saved())) return std::nullopt;
-    return gate.Request(intake->line().current(), intake->complete());
+  [[nodiscard]] std::optional<ValidateWeights> ValidationRequest() const {
+    if (!announcement || (gate.aside().empty() && !intake->saved())) return std::nullopt;
+    auto request = gate.Request(intake->line().current(), intake->complete());
+    if (!request) return std::nullopt;
+    request->run = order.run;
+    request->best_round = best_round;
+    return request;
   }
 };
 

@@ -112,7 +112,7 @@ void RunDriver::OnOpened(Run& run, Result<OpenedRun> opened) {
   run.why_untrained = opened->why_untrained;
   run.best_round = opened->best_round;
   run.facts = opened->facts;
-  if (opened->aside) ServeAside(run, opened->aside->version, opened->aside->published);
+  for (const WeightsAside& aside : opened->aside) ServeAside(run, aside.version, aside.published);
   Offer(run, checkpoint.version, opened->published);
 }
 
@@ -127,7 +127,7 @@ void RunDriver::Offer(Run& run, const PolicyVersion& version,
     run.announcement->context_tokens = run.facts.context_tokens;
     run.announcement->next_group = run.facts.next_group;
     run.announcement->consumed_groups = run.facts.consumed_groups;
-    run.announcement->validated = run.weights_aside;
+    run.announcement->open_rounds = run.weights_aside;
   }
   weights_.Put(run.order.run, version, std::move(published));
   run.next_announcement = {};
@@ -291,8 +291,8 @@ void RunDriver::SetWeightsAside(Run& run) {
 void RunDriver::ServeAside(Run& run, const PolicyVersion& version,
                            std::shared_ptr<const PublishedWeights> published) {
   const WeightsAnnouncement whole = published->Announce(run.order.run, version, "");
-  run.weights_aside = {version, whole.size_bytes, whole.sha256, whole.checksums_sha256,
-                       whole.files};
+  run.weights_aside.push_back(
+      {version, whole.size_bytes, whole.sha256, whole.checksums_sha256, whole.files});
   weights_.Pin(run.order.run, version, std::move(published));
   run.gate.SetAside(version);
   run.next_validation_request = {};
@@ -321,8 +321,8 @@ void RunDriver::OnKept(Run& run, const WeightsValidated& verdict, const Status& 
                                 {"best", verdict.best}});
   if (verdict.best) run.best_round = verdict.round;
   run.gate.Pass(verdict.version);
-  run.weights_aside.reset();
-  weights_.Unpin(verdict.run);
+  std::erase_if(run.weights_aside, [&](const auto& one) { return one.version == verdict.version; });
+  weights_.Unpin(verdict.run, verdict.version);
   run.waits.clear();
   run.next_validation_request = {};
   run.state = Run::State::kReady;

@@ -41,9 +41,8 @@ void RunReporter::SendDue(LearnerRun& run) const {
   // The reports come first, because the coordinator ignores those of a failed run.
   if (!run.refusal.empty() && now >= run.next_refusal && send(RunRefused{id, run.refusal}))
     run.next_refusal = now + repeat;
-  if (const auto version = run.ValidationRequest();
-      version && now >= run.next_validation_request &&
-      send(ValidateWeights{id, *version, run.best_round}))
+  if (const auto request = run.ValidationRequest();
+      request && now >= run.next_validation_request && send(*request))
     run.next_validation_request = now + repeat;
   if (run.AwaitsValidation()) return;
   const bool trained = run.announcement && run.intake->complete();

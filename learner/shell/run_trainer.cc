@@ -55,12 +55,11 @@ void FlagFailures(TrainerPort& trainer, bool& failed) {
   FlagErrors(trainer.step, ErrorCode::kExhausted, failed);  // The step ran out of memory.
 }
 
-// Makes the newest checkpoint of `from` the only one of `to`.
+// Adds the newest checkpoint of `from` to `to`.
 Status LinkNewest(const CheckpointFolder& from, CheckpointFolder& to) {
   const Checkpoint& newest = *from.newest();
   if (auto linked = to.Link(newest, from.WeightsPath(newest.version)); !linked)
     return OfFiles(linked.error());
-  to.Prune(1);
   return {};
 }
 
@@ -184,30 +183,34 @@ Result<OpenedRun> RunTrainer::TakeOver() {
                    WhyUntrained(),
                    best_ && best_->newest() ? best_->newest()->validation_round : 0};
   if (trainer_->facts) opened.facts = trainer_->facts();
-  opened.aside = std::exchange(found_aside_, std::nullopt);
+  opened.aside = std::exchange(found_aside_, {});
   return opened;
 }
 
 Status RunTrainer::LoadAside(const TrainerPort& trainer, const CheckpointFolder& folder) {
   ASSIGN_OR_RETURN(validating_, OpenCheckpoints(CheckpointFolder::ValidatingOf(path_)));
-  found_aside_.reset();
+  found_aside_.clear();
+  const auto versions = [&] { return CheckpointFolder::VersionsIn(validating_->path()); };
   const auto& newest = folder.newest();
-  // The run may have gone back to an earlier checkpoint.
-  if (validating_->newest() &&
-      !(newest &&
-        TrainedLine(newest->version, newest->ancestors).Contains(validating_->newest()->version)))
-    validating_->Prune(0);
+  for (const PolicyVersion& version : versions()) {
+    // The run may have gone back to an earlier checkpoint.
+    const bool is_on_line =
+        newest && TrainedLine(newest->version, newest->ancestors).Contains(version);
+    const auto checked = CheckpointFolder::CheckedWeights(validating_->path(), version);
+    if (!checked) LogError("checkpoint_broken", {{"why", checked.error().message}});
+    if (!is_on_line || !checked) validating_->Remove(version);
+  }
   // A round of the newest checkpoint may be open under that version, which this process will fork.
-  if (!validating_->newest() && newest &&
+  if (versions().empty() && newest &&
       ValidationGate(order_.spec).NeedsSettingAside(newest->version, false))
     RETURN_IF_ERROR(LinkNewest(folder, *validating_));
-  if (!validating_->newest()) return {};
-  const PolicyVersion version = validating_->newest()->version;
-  if (auto loaded = trainer.load(validating_->WeightsPath(version)); !loaded)
-    return OfFiles(loaded.error());
-  auto published = WriteForWorkers(trainer, *validating_);
-  if (!published) return OfFiles(published.error());
-  found_aside_ = {version, std::move(*published)};
+  for (const PolicyVersion& version : versions()) {
+    if (auto loaded = trainer.load(validating_->WeightsPath(version)); !loaded)
+      return OfFiles(loaded.error());
+    auto published = WriteForWorkers(trainer, *validating_);
+    if (!published) return OfFiles(published.error());
+    found_aside_.push_back({version, std::move(*published)});
+  }
   return {};
 }
 
@@ -220,14 +223,16 @@ Status RunTrainer::EndRound(const WeightsValidated& verdict) {
   CHECK(folder_ && best_, "a run with validation is opened first");
   const bool is_kept = best_->newest() && best_->newest()->validation_round == verdict.round;
   if (verdict.best && !is_kept) {
-    const CheckpointFolder& source = validating_ ? *validating_ : *folder_;
-    Checkpoint checkpoint = *source.newest();
+    const std::filesystem::path weights = validating_
+                                              ? validating_->WeightsPath(verdict.version)
+                                              : folder_->WeightsPath(folder_->newest()->version);
+    ASSIGN_OR_RETURN(Checkpoint checkpoint, CheckpointFolder::ManifestOf(weights));
     checkpoint.validation_round = verdict.round;
-    RETURN_IF_ERROR(best_->Link(checkpoint, source.WeightsPath(checkpoint.version)));
+    RETURN_IF_ERROR(best_->Link(checkpoint, weights));
     best_->Prune(1);
   }
   if (validating_) {
-    validating_->Prune(0);
+    validating_->Remove(verdict.version);
     validating_->RemovePublished();
   }
   return {};

@@ -74,7 +74,7 @@ struct OpenedRun {
   uint32_t best_round = 0;                 // the validation round of the best checkpoint; 0: none
   std::vector<CheckpointDurable> repeats;  // the journal's steps after the checkpoint
   SamplerFacts facts = {};
-  std::optional<WeightsAside> aside = {};
+  std::vector<WeightsAside> aside = {};  // The oldest is first.
 };
 
 struct StepJob {
@@ -132,7 +132,7 @@ class RunTrainer {
   // Returns the state of the checkpoints together with `status`. It needs a successful Open.
   [[nodiscard]] SaveProgress Progress(Status status) const;
 
-  // Keeps the newest checkpoint, durably, until EndRound.
+  // Keeps the newest checkpoint, durably, until EndRound names it.
   [[nodiscard]] Status SetNewestAside();
   // Makes the round's checkpoint the run's best, durably, if the verdict says so, and then removes
   // the previous best. A failed or repeated call changes nothing.
@@ -151,7 +151,7 @@ class RunTrainer {
   // These are the two parts of Open.
   [[nodiscard]] Status Load();
   Result<OpenedRun> TakeOver();
-  // Publishes the checkpoint that an earlier process set aside, which changes the trainer's
+  // Publishes the checkpoints that an earlier process set aside, which changes the trainer's
   // weights.
   [[nodiscard]] Status LoadAside(const TrainerPort& trainer, const CheckpointFolder& folder);
   // Restores lost weights from the newest checkpoint and the unsaved batches.
@@ -182,7 +182,7 @@ class RunTrainer {
   std::optional<CheckpointFolder> folder_;
   std::optional<CheckpointFolder> best_;        // Only a run with validation has it.
   std::optional<CheckpointFolder> validating_;  // Only a run that validates beside training has it.
-  std::optional<WeightsAside> found_aside_;     // Open passes it on.
+  std::vector<WeightsAside> found_aside_;       // Open passes them on.
   std::optional<TrainerPort> trainer_;
   std::optional<std::pair<PolicyVersion, StepOutcome>> trained_;  // not in the journal yet
   std::deque<std::shared_ptr<const StepJob>> unsaved_;  // the steps after the newest checkpoint

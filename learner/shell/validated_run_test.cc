@@ -97,25 +97,60 @@ class ValidatedAdapter : public ValidatedRun {
     const auto published = weights.Ask(run, version);
     return published ? published->digests.sha256 : "none";
   }
+  std::vector<PolicyVersion> AnnouncedRounds() {
+    const WeightsAnnouncement announced = Heard<WeightsAnnouncement>().back();
+    std::vector<PolicyVersion> versions;
+    for (const ValidatedWeights& round : announced.open_rounds) versions.push_back(round.version);
+    return versions;
+  }
 };
 
-TEST_F(ValidatedAdapter, TrainsOnDuringARoundUntilTheNextIsDue) {
-  WorkersFinishGroups(10);
-  EXPECT_EQ(LastRequest(), (ValidateWeights{run, {1, 0}, 0}));
-  EXPECT_EQ(reports.size(), 2U);
-  EXPECT_EQ(Heard<WeightsAnnouncement>().back().validated->version, (PolicyVersion{1, 0}));
-  const std::string second = WeightsOf({1, 2});
+TEST_F(ValidatedAdapter, TrainsOnDuringTwoRoundsUntilAThirdIsDue) {
+  WorkersFinishGroups(14);
+  EXPECT_EQ(LastRequest(), (ValidateWeights{run, {1, 0}, 0, {{1, 2}}}));
+  EXPECT_EQ(reports.size(), 4U);
+  EXPECT_THAT(AnnouncedRounds(), testing::ElementsAre(PolicyVersion{1, 0}, PolicyVersion{1, 2}));
+  const std::string fourth = WeightsOf({1, 4});
   Validate({1, 0}, 1, true);
   EXPECT_EQ(BestWeights(), "start\n");
-  EXPECT_EQ(reports.size(), 4U);
-  Validate({1, 2}, 2, true);
-  EXPECT_EQ(BestWeights(), second);
+  EXPECT_EQ(LastRequest(), (ValidateWeights{run, {1, 2}, 1, {{1, 4}}}));
+  EXPECT_EQ(reports.size(), 6U);
+  Validate({1, 2}, 2, false);
+  Validate({1, 4}, 3, true);
+  EXPECT_EQ(BestWeights(), fourth);
   RunCloses();
-  Validate({1, 4}, 3, false);
+  Validate({1, 6}, 4, false);
   EXPECT_FALSE(trained_version);
-  Validate({1, 5}, 4, false);
-  EXPECT_EQ(trained_version, (PolicyVersion{1, 5}));
-  EXPECT_EQ(BestWeights(), second);
+  Validate({1, 7}, 5, false);
+  EXPECT_EQ(trained_version, (PolicyVersion{1, 7}));
+  EXPECT_EQ(BestWeights(), fourth);
+}
+
+TEST_F(ValidatedAdapter, ARestartedLearnerServesBothOpenRounds) {
+  WorkersFinishGroups(6);
+  ASSERT_TRUE(Passes());
+  const std::string first = Served({1, 0}), second = Served({1, 2});
+  const std::string second_weights = WeightsOf({1, 2});
+  ASSERT_NE(first, second);
+  weights.Drop(run);
+  LearnerStarts();
+  EXPECT_EQ(LastRequest(), (ValidateWeights{run, {1, 0}, 0, {{1, 2}}}));
+  EXPECT_EQ(Served({1, 0}), first);
+  EXPECT_EQ(Served({1, 2}), second);
+  Validate({1, 0}, 1, true);
+  EXPECT_EQ(Served({1, 0}), "none");
+  Validate({1, 2}, 2, true);
+  EXPECT_EQ(BestWeights(), second_weights);
+}
+
+TEST_F(ValidatedAdapter, ADamagedCheckpointCostsOnlyItsOwnRound) {
+  WorkersFinishGroups(6);
+  ASSERT_TRUE(Passes());
+  const auto aside = CheckpointFolder::ValidatingOf(RunFolder());
+  ASSERT_TRUE(WriteFileAtomically(aside / "1.0.safetensors", "damaged"));
+  LearnerStarts();
+  EXPECT_EQ(LastRequest(), (ValidateWeights{run, {1, 2}, 0}));
+  EXPECT_THAT(AnnouncedRounds(), testing::ElementsAre(PolicyVersion{1, 2}));
 }
 
 TEST_F(ValidatedAdapter, ServesAndKeepsTheWeightsOfAnOpenRoundAcrossPruningAndARestart) {
@@ -135,14 +170,14 @@ TEST_F(ValidatedAdapter, ServesAndKeepsTheWeightsOfAnOpenRoundAcrossPruningAndAR
   EXPECT_EQ(LastRequest().version, (PolicyVersion{1, 0}));
   const WeightsAnnouncement announced = Heard<WeightsAnnouncement>().back();
   EXPECT_EQ(announced.version, (PolicyVersion{2, 10}));
-  EXPECT_EQ(announced.validated->sha256, first);
+  EXPECT_EQ(announced.open_rounds.at(0).sha256, first);
   EXPECT_EQ(Served({1, 0}), first);
   Validate({1, 0}, 1, true);
   EXPECT_EQ(BestWeights(), "start\n");
   WorkersFinishGroups(2);
   ASSERT_TRUE(Passes());
   EXPECT_THAT(WeightsOf({2, 11}), testing::StartsWith(newest));
-  EXPECT_FALSE(Heard<WeightsAnnouncement>().back().validated);
+  EXPECT_THAT(AnnouncedRounds(), testing::IsEmpty());
 }
 
 TEST_F(ValidatedAdapter, ARoundOfTheNewestCheckpointContinuesWithoutItsFolder) {

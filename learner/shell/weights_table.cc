@@ -64,24 +64,23 @@ void WeightsTable::Sweep(Versions& versions, TimePoint now) {
 void WeightsTable::Drop(RunId run) {
   std::lock_guard lock(mutex_);
   runs_.erase(run);
-  pinned_.erase(run);
+  std::erase_if(pinned_, [&](const auto& pin) { return pin.first.first == run; });
 }
 
 void WeightsTable::Pin(RunId run, PolicyVersion version,
                        std::shared_ptr<const PublishedWeights> weights) {
   const std::lock_guard lock(mutex_);
-  pinned_[run] = {version, std::move(weights)};
+  pinned_[{run, version}] = std::move(weights);
 }
 
-void WeightsTable::Unpin(RunId run) {
+void WeightsTable::Unpin(RunId run, PolicyVersion version) {
   const std::lock_guard lock(mutex_);
-  pinned_.erase(run);
+  pinned_.erase({run, version});
 }
 
 std::shared_ptr<const PublishedWeights> WeightsTable::Ask(RunId run, PolicyVersion version) {
   std::lock_guard lock(mutex_);
-  if (const auto pin = pinned_.find(run); pin != pinned_.end() && pin->second.first == version)
-    return pin->second.second;
+  if (const auto pin = pinned_.find({run, version}); pin != pinned_.end()) return pin->second;
   const auto versions = runs_.find(run);
   if (versions == runs_.end()) return nullptr;
   const auto found = versions->second.find(version);

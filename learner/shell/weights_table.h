@@ -43,9 +43,9 @@ class WeightsTable {
   // The same for all runs, as time passes: on a full disk nothing is put until some have gone.
   void Sweep();
   void Drop(RunId run);
-  // Keeps one version of the run whatever its age, until Unpin, Drop or the next Pin.
+  // Keeps a version of the run whatever its age, until Unpin or Drop.
   void Pin(RunId run, PolicyVersion version, std::shared_ptr<const PublishedWeights> weights);
-  void Unpin(RunId run);
+  void Unpin(RunId run, PolicyVersion version);
   // It is being pulled. Null: not kept.
   std::shared_ptr<const PublishedWeights> Ask(RunId run, PolicyVersion version);
 
@@ -61,7 +61,7 @@ class WeightsTable {
   const Clock& clock_;
   std::mutex mutex_;
   std::map<RunId, Versions> runs_;
-  std::map<RunId, std::pair<PolicyVersion, std::shared_ptr<const PublishedWeights>>> pinned_;
+  std::map<std::pair<RunId, PolicyVersion>, std::shared_ptr<const PublishedWeights>> pinned_;
 };
 
 }  // namespace warpsmith

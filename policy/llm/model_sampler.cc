@@ -6,6 +6,7 @@
 #include <atomic>
 #include <map>
 #include <mutex>
+#include <ranges>
 #include <utility>
 
 #include "common/base/random.h"
@@ -86,9 +87,10 @@ std::vector<VersionSpan> SampledVersions(const ModelAnswer& answer,
 std::optional<WeightsAnnouncement> AnnouncementOf(const PolicyVersion& version,
                                                   WeightsAnnouncement newest) {
   newest.staleness = 0;
-  const std::optional<ValidatedWeights> validated = std::exchange(newest.validated, std::nullopt);
+  const std::vector<ValidatedWeights> open_rounds = std::exchange(newest.open_rounds, {});
   if (newest.version == version) return newest;
-  if (!validated || validated->version != version) return std::nullopt;
+  const auto validated = std::ranges::find(open_rounds, version, &ValidatedWeights::version);
+  if (validated == open_rounds.end()) return std::nullopt;
   newest.version = version;
   newest.size_bytes = validated->size_bytes;
   newest.sha256 = validated->sha256;
@@ -199,6 +201,15 @@ struct ModelSampler::Pending {
 };
 
 struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
+  // The weights of one validation round.
+  struct RoundWeights {
+    PushedWeights* pushed = nullptr;
+    std::optional<WeightsAnnouncement> followed = {};
+    [[nodiscard]] std::optional<PolicyVersion> version() const {
+      return followed ? std::optional(followed->version) : std::nullopt;
+    }
+  };
+
   Requests(const ModelServer& model, ModelClient& http, bool trained)
       : server(model), client(http), is_trained(trained) {}
 
@@ -209,9 +220,9 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
     if (!open.contains(request.id)) return;
     std::vector<size_t> replicas = request.replicas;
     if (weights != nullptr) {
-      if (request.exact_version && !FollowValidated(request.oldest))
-        return waiting.push_back(std::move(pending));
-      PushedWeights& pushed = request.exact_version ? *validated_weights : *weights;
+      PushedWeights* followed = request.exact_version ? FollowValidated(request.oldest) : weights;
+      if (followed == nullptr) return waiting.push_back(std::move(pending));
+      PushedWeights& pushed = *followed;
       if (recheck) pushed.Recheck();
       pushed.KeepAlive();
       auto route = pushed.RouteFor(
@@ -251,13 +262,17 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
                });
   }
 
-  // Returns false if the learner has announced other weights only. It needs the lock.
-  bool FollowValidated(const PolicyVersion& version) {
-    if (!newest) return true;  // The route is empty, so the request ends with kNotFound.
+  // Returns the object that keeps this version loaded, or null if the learner has announced other
+  // weights only. It needs the lock.
+  PushedWeights* FollowValidated(const PolicyVersion& version) {
+    if (!newest) return weights;  // The route is empty, so the request ends with kNotFound.
     const std::optional<WeightsAnnouncement> wanted = AnnouncementOf(version, *newest);
-    if (!wanted) return false;
-    if (std::exchange(validated, wanted) != wanted) validated_weights->Follow(*wanted);
-    return true;
+    if (!wanted) return nullptr;
+    // Rounds end in their order, so a new round takes the place of the oldest.
+    auto round = std::ranges::find(rounds, version, &RoundWeights::version);
+    if (round == rounds.end()) round = std::ranges::min_element(rounds, {}, &RoundWeights::version);
+    if (std::exchange(round->followed, wanted) != wanted) round->pushed->Follow(*wanted);
+    return round->pushed;
   }
 
   void DispatchWaiting() {
@@ -318,12 +333,13 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
   const std::shared_ptr<SharedListener> listener = std::make_shared<SharedListener>();
   FreeSamplingCheck sampling_check{server};
   std::atomic<StreamSupport> streaming = StreamSupport::kWithUsage;
-  std::mutex mutex;                                      // guards what follows
-  PushedWeights* weights = nullptr;                      // It is valid while any request is open.
-  PushedWeights* validated_weights = nullptr;            // Only a trained model has it.
-  std::optional<WeightsAnnouncement> newest, validated;  // These two objects follow them.
-  std::map<uint64_t, bool> open;  // The value is the request's exact_version.
-  std::vector<Pending> waiting;   // for a replica to load the weights
+  std::mutex mutex;                  // guards what follows
+  PushedWeights* weights = nullptr;  // It is valid while any request is open.
+  std::vector<RoundWeights> rounds;  // Only a trained model has them.
+  std::optional<WeightsAnnouncement> newest;
+  // The value is the version of a request that accepts no other.
+  std::map<uint64_t, std::optional<PolicyVersion>> open;
+  std::vector<Pending> waiting;  // for a replica to load the weights
 };
 
 ModelSampler::ModelSampler(const PolicySpec& spec, const ModelServer& server, ModelClient& client)
@@ -350,7 +366,7 @@ ModelSampler::ModelSampler(const PolicySpec& spec, const ModelServer& server, Mo
   };
   requests_->weights = start(weights_);
   if (is_trained_)
-    requests_->validated_weights = start(validated_weights_);
+    for (auto& weights : validated_weights_) requests_->rounds.push_back({start(weights)});
   else
     weights_->Follow({.kind = WeightsKind::kBase});
 }
@@ -391,7 +407,8 @@ void ModelSampler::Send(Request request, Done done) {
     requests_->sampling_check.Start();
   {
     const std::lock_guard lock(requests_->mutex);
-    requests_->open[request.id] = request.exact_version;
+    requests_->open[request.id] =
+        request.exact_version ? std::optional(request.oldest) : std::nullopt;
   }
   requests_->Dispatch({std::move(request), std::move(done)}, false);
 }
@@ -421,8 +438,10 @@ void ModelSampler::KeepAlive() {
   const std::lock_guard lock(requests_->mutex);
   if (!weights_ || requests_->open.empty()) return;
   weights_->KeepAlive();
-  if (std::ranges::any_of(requests_->open, [](const auto& request) { return request.second; }))
-    validated_weights_->KeepAlive();
+  for (const Requests::RoundWeights& round : requests_->rounds)
+    if (round.followed &&
+        std::ranges::count(std::views::values(requests_->open), round.version()) > 0)
+      round.pushed->KeepAlive();
 }
 
 std::optional<PolicyVersion> ModelSampler::VersionFor(const std::vector<size_t>& replicas,

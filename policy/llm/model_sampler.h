@@ -3,6 +3,7 @@
 // without training asks a server's puller for the base model in the same way.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -11,6 +12,7 @@
 #include <vector>
 
 #include "common/base/result.h"
+#include "common/model/runs/validation.h"
 #include "policy/core/policy.h"
 #include "policy/llm/bill.h"
 #include "policy/llm/context_length.h"
@@ -89,7 +91,8 @@ class ModelSampler {
   ContextLength context_;
   const std::shared_ptr<Requests> requests_;  // The client's thread may use it after this is gone.
   std::optional<PushedWeights> weights_;
-  std::optional<PushedWeights> validated_weights_;  // for requests with an exact version
+  // These are for requests with an exact version.
+  std::array<std::optional<PushedWeights>, kMaxOpenRounds> validated_weights_;
 };
 
 }  // namespace warpsmith

@@ -55,9 +55,9 @@ bool BestFollowsNewTimings(const ValidationRound& round) {
 
 void Invariants::SampledFromItsRound(const Coordinator& core, const StepsAccepted& accepted) {
   const TrainingRun& run = core.runs().at(accepted.id.run);
-  const ValidationRound* round = run.validation.running();
+  const ValidationRound* round = run.validation.RunningRoundOf(accepted.id.group);
   // The same step of the coordinator may have ended the round.
-  if (round == nullptr || round->number != RoundOfGroup(accepted.id.group)) return;
+  if (round == nullptr) return;
   for (const Step& step : accepted.steps)
     if (const auto* move = std::get_if<Generation>(&step))
       for (const VersionSpan& span : move->versions)

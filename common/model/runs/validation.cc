@@ -93,8 +93,7 @@ Status CheckValidationSetting(const char* name, double value, double low, double
 }  // namespace
 
 uint64_t SeedOfGroup(const RunSpec& spec, GroupId group) {
-  if (IsValidationGroup(group))
-    group = ValidationGroup(1, static_cast<uint32_t>(group.value() % kFirstValidationGroup));
+  if (IsValidationGroup(group)) group = ValidationGroup(1, PositionOfGroup(group));
   return MixSeed({spec.seed, group.value()});
 }
 

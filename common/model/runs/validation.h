@@ -16,6 +16,10 @@ namespace warpsmith {
 constexpr int32_t kMaxValidationInterval = 1'000'000'000;
 constexpr int32_t kMaxValidationSamples = 1024;
 constexpr double kMaxFastThreshold = 1000;
+// So many rounds can be open beside training, and each takes an adapter slot of the servers. On a
+// large cluster, a round's slowest episode outlasts the default interval. One that outlasts two of
+// them also exceeds the default staleness, so a third round would gain nothing.
+constexpr size_t kMaxOpenRounds = 2;
 
 // A validation group has its round's number in the upper half of its id, and its task's position in
 // the lower half. Training groups stay below this id, because a budget has at most 10^9 of them.
@@ -30,6 +34,9 @@ constexpr uint64_t kFirstValidationGroup = uint64_t{1} << 32;
 // Returns the number of the group's round, or 0 for a training group.
 [[nodiscard]] inline uint32_t RoundOfGroup(GroupId group) {
   return static_cast<uint32_t>(group.value() / kFirstValidationGroup);
+}
+[[nodiscard]] inline uint32_t PositionOfGroup(GroupId group) {
+  return static_cast<uint32_t>(group.value() % kFirstValidationGroup);
 }
 // Returns the seed of a group's sampling. A validation task has the same seed in every round, so
 // that rounds differ only by their weights.

@@ -259,17 +259,19 @@ StageForecast Forecaster::For(const RoleCounts& counts) const {
   }
   forecast.bottleneck = seconds > kNotableStall * roles_s ? "staleness" : role;
   if (inner_rounds > 0 && ValidatesBesideTraining(spec)) {
-    // The learner waits if a round is still open when the next is due. A round's slowest episode
+    // The learner waits if kMaxOpenRounds are open when the next is due. A round's slowest episode
     // starts halfway through its admission on average, and the other tasks are compared meanwhile.
     const double interval = spec.validation->every_steps;
     const double slowest_s =
         EpisodeSeconds(counts, LongestEpisodeTokens(round_episodes, spec.validation->samples),
                        round_episodes + interval * per_step);
     const double open_s = round.servers / 2 + slowest_s;
+    constexpr auto kOpen = static_cast<double>(kMaxOpenRounds);
     const double interval_s = seconds * interval / steps;
     const double waits_s =
-        (inner_rounds - 1) * std::max(open_s - interval_s, 0.0) +
-        std::max(std::max(open_s, first_round.builders) - opening_s - first_s - interval_s, 0.0);
+        std::max(inner_rounds - kOpen, 0.0) * std::max(open_s / kOpen - interval_s, 0.0) +
+        std::max(std::max(open_s, first_round.builders) - opening_s - first_s - kOpen * interval_s,
+                 0.0);
     if (seconds + waits_s > kNotableStall * seconds) forecast.bottleneck = "validation";
     seconds += waits_s;
   }
