@@ -79,6 +79,10 @@ struct ChildFailure {
   for (const auto& [target, copy] : prepared.fds)
     if (::dup2(copy.get(), target) < 0) Report(report, "dup2");
   if (open_files_at_start) ::setrlimit(RLIMIT_NOFILE, &*open_files_at_start);
+  if (rlimit cpu{}; options.cpu_limit.count() > 0 && ::getrlimit(RLIMIT_CPU, &cpu) == 0) {
+    cpu.rlim_cur = std::min(cpu.rlim_cur, static_cast<rlim_t>(options.cpu_limit.count()));
+    if (::setrlimit(RLIMIT_CPU, &cpu) != 0) Report(report, "setrlimit");
+  }
 
   ::execve(prepared.argv[0], prepared.argv.data(), prepared.env.data());
   Report(report, "exec");

@@ -28,6 +28,8 @@ struct SubprocessOptions {
   // itself a sandboxed child: whoever ends its group ends this one too.
   bool own_group = true;
   std::vector<int> cores;  // affinity; empty: inherit
+  // The child, and each of its descendants, gets SIGXCPU after so much CPU time. 0 sets no limit.
+  std::chrono::seconds cpu_limit{0};
 };
 
 // How a child ended.

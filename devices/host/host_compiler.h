@@ -13,7 +13,7 @@ namespace warpsmith {
 
 struct HostCompilerOptions {
   std::filesystem::path share;  // shim headers and runtime; empty: ShareDirectory()/host
-  // A wall-clock limit of one g++ or linker, beside whatever bounds the compiler child itself.
+  // The CPU time of one g++ or linker, beside whatever bounds the compiler child itself.
   Duration limit = std::chrono::seconds(30);
   // False in a compiler child, whose supervisor ends its whole group.
   bool own_group = true;

@@ -14,7 +14,7 @@
 namespace warpsmith {
 
 struct ToolLimits {
-  Duration time = std::chrono::seconds(30);
+  Duration time = std::chrono::seconds(30);  // This is the CPU time of each of its processes.
   // This is false in a compiler child, because the supervisor ends the child's process group.
   bool own_group = true;
 };

@@ -173,6 +173,10 @@ std::string CheckReply(const CompileRequest& request, const CompileReply& reply)
     return CheckCompiled(request, *compiled);
   }
   const auto& outcome = std::get<Outcome>(reply.result);
+  // Only the supervisor can find that a compiler is starved, which no control source then checks.
+  if (const auto* failure = std::get_if<Infrastructure>(&outcome);
+      failure != nullptr && failure->kind == InfrastructureKind::kTooNoisy)
+    return "a report on the machine's load";
   bool may = std::holds_alternative<Rejected>(outcome) ||
              std::holds_alternative<CompileError>(outcome) ||
              std::holds_alternative<ResourceError>(outcome) || IsInfrastructure(outcome) ||

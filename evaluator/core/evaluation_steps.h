@@ -37,7 +37,8 @@ struct CompileOrder {
 
 struct CompileDone {
   SharedCompileResult result;
-  double ms = 0;  // 0: it was in the cache
+  double ms = 0;          // 0: it was in the cache
+  double charged_ms = 0;  // This leaves out the compiler's waits for the machine.
 };
 
 struct SolutionSources {

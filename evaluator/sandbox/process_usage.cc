@@ -66,7 +66,28 @@ std::optional<uint64_t> ProcField(const std::string& text, const std::string& na
   return std::strtoull(&text[at + name.size() + 2], nullptr, 10);
 }
 
+// Returns the fields of a `stat` file that follow the program's name, which may contain spaces.
+std::istringstream StatFields(const std::string& folder) {
+  const std::string text = ReadProcFile(AT_FDCWD, folder + "/stat");
+  return std::istringstream(text.substr(text.rfind(')') + 1));
+}
+
 }  // namespace
+
+ProcessActivity ActivityOf(pid_t process) {
+  constexpr int kFieldsBeforeTimes = 11, kTimes = 4;
+  const std::string folder = fmt::format("/proc/{}", process);
+  std::istringstream fields = StatFields(folder);
+  std::string word;
+  for (int i = 0; i < kFieldsBeforeTimes; ++i) fields >> word;
+  int64_t all_ticks = 0;
+  for (int64_t i = 0, ticks = 0; i < kTimes && fields >> ticks; ++i) all_ticks += ticks;
+  ProcessActivity activity{std::chrono::milliseconds(all_ticks * 1000 / sysconf(_SC_CLK_TCK))};
+  for (const std::string& thread : NumberedEntries(AT_FDCWD, folder + "/task"))
+    if (StatFields(fmt::format("{}/task/{}", folder, thread)) >> word)
+      activity.has_work |= word != "S" && word != "Z";
+  return activity;
+}
 
 ProcessUsage ResidentUsage(pid_t process) {
   return UsageOfProcess(AT_FDCWD, fmt::format("/proc/{}", process));

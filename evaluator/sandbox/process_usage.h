@@ -1,4 +1,5 @@
-// Measures the memory and the threads of a sandbox, from its first process or from its supervisor.
+// Measures the memory, threads and CPU time of a sandbox, from its first process or from its
+// supervisor.
 #pragma once
 
 #include <sys/types.h>
@@ -9,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/clock.h"
 #include "common/base/result.h"
 #include "common/base/unique_fd.h"
 
@@ -25,6 +27,15 @@ struct ProcessUsage {
 // This variant divides each page among the processes that map it, and takes milliseconds per GiB.
 // It returns the resident usage if the kernel does not show the division.
 [[nodiscard]] ProcessUsage ProportionalUsage(pid_t process);
+
+struct ProcessActivity {
+  Duration cpu_time{};  // It includes the children that the process has reaped.
+  // A thread is running, or waits for a core, for the disk or for the end of a stop. Otherwise all
+  // threads sleep by their own choice.
+  bool has_work = false;
+};
+
+[[nodiscard]] ProcessActivity ActivityOf(pid_t process);
 
 // A snapshot of the process groups in /proc. Thread-compatible.
 class ProcessGroupIndex {

@@ -3,7 +3,7 @@ set(WARPSMITH_OPTIMIZATION -Og)
 # Compilers and lanes: what `warpsmith eval` and the worker judge candidates with.
 warpsmith_library(process_evaluator
   SRCS baseline_builder.cc build_request.cc case_recorder.cc launcher_recorder.cc recorder_output.cc recorder_pool.cc
-       compile_cache.cc compiler_identity.cc compiler_pool.cc cores.cc earlier_solutions.cc evaluation_seeds.cc gpu_presence.cc lane.cc measuring_clock.cc
+       compile_cache.cc compile_meter.cc compiler_identity.cc compiler_pool.cc cores.cc earlier_solutions.cc evaluation_seeds.cc gpu_presence.cc lane.cc measuring_clock.cc
        failure_attribution.cc fork_server.cc ask_for_json.cc model_recorder.cc process_evaluator.cc runner_child.cc sequence_runner.cc
        suspension_retry.cc task_quarantine.cc task_queries.cc triton_builder.cc memory_budget.cc memory_watch.cc resource_plan.cc
   DEPS device evaluator_core judgement pytorch_headers recording sandbox source suite wire frames runtime model base)

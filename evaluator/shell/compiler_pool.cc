@@ -17,6 +17,7 @@
 #include "common/runtime/suspension.h"
 #include "common/wire/known.h"
 #include "evaluator/core/compiled.h"
+#include "evaluator/shell/compile_meter.h"
 #include "evaluator/shell/compiler_identity.h"
 
 namespace warpsmith {
@@ -26,6 +27,8 @@ constexpr size_t kMaxTextsWaiting = 65536;
 constexpr int kCompilerFd = 3;
 constexpr uint64_t kScratchBytes = 16 << 20;  // a candidate's files, with room to spare
 constexpr Duration kCompilerSendLimit = std::chrono::seconds(10);
+// A compiler that has not had its CPU time after so many times its limit is on a starved machine.
+constexpr int kStarvationFactor = 10;
 
 SharedCompileResult WorkerLost() {
   return Outcome(Infrastructure{InfrastructureKind::kWorkerLost, "the evaluator stops"});
@@ -35,7 +38,15 @@ SharedCompileResult WorkerLost() {
 bool MayComeFromSource(const Outcome& outcome) {
   const auto* failure = std::get_if<Infrastructure>(&outcome);
   return failure != nullptr && !failure->provoked && !IsPermanent(failure->kind) &&
-         failure->kind != InfrastructureKind::kWorkerLost;
+         failure->kind != InfrastructureKind::kWorkerLost &&
+         failure->kind != InfrastructureKind::kTooNoisy;
+}
+
+// The kernel's out-of-memory killer, or a worker with less memory than others, may have caused
+// these.
+bool MayComeFromMachine(const Outcome& outcome) {
+  return IsInfrastructure(outcome) || CauseOf(outcome) == Cause::kCompiler ||
+         CauseOf(outcome) == Cause::kCompilerMemory;
 }
 
 // Returns an order for a known-good source of the same form, without PyTorch's headers.
@@ -72,10 +83,11 @@ class CompilerPool::Compiler {
     std::string how;
   };
   struct TooLate {};
+  struct Starved {};
   struct TooLarge {
     uint64_t limit_bytes = 0;
   };
-  using Answer = std::variant<CompileReply, Gone, TooLate, TooLarge, Error>;
+  using Answer = std::variant<CompileReply, Gone, TooLate, Starved, TooLarge, Error>;
 
   Answer Ask(const CompileRequest& request, const PyTorchHeaders* headers) {
     // A source that uses CUTLASS gets a child of its own, with higher limits.
@@ -108,6 +120,8 @@ class CompilerPool::Compiler {
     }
   }
   uint64_t last_request() const { return last_request_; }
+  // Returns the time that has counted toward the last request's limit.
+  [[nodiscard]] Duration charged() const { return charged_; }
 
   void End() {
     std::lock_guard lock(mutex_);
@@ -133,14 +147,20 @@ class CompilerPool::Compiler {
   Answer Exchange(CompileRequest request, Duration limit) {
     request.id = ++last_id_;
     last_request_ = request.id;
-    const TimePoint deadline = SystemClock().Now() + limit;
+    charged_ = {};
     if (!socket_.Send(Encode(request), {}, kCompilerSendLimit)) return Gone{HowItEnded()};
-    Result<Frame> frame = socket_.Receive(deadline - SystemClock().Now());
-    if (!frame) {
-      if (frame.error().code == ErrorCode::kTimeout) {
+    CompileMeter meter(pid());
+    Result<Frame> frame = socket_.Receive(CompileMeter::kPeriod);
+    while (!frame && frame.error().code == ErrorCode::kTimeout) {
+      meter.Sample();
+      charged_ = meter.charged();
+      if (charged_ > limit || meter.waited() > kStarvationFactor * limit) {
         End();
-        return TooLate{};
+        return charged_ > limit ? Answer(TooLate{}) : Starved{};
       }
+      frame = socket_.Receive(CompileMeter::kPeriod);
+    }
+    if (!frame) {
       if (frame.error().code == ErrorCode::kUnavailable) return Gone{HowItEnded()};
       End();
       return frame.error();
@@ -203,6 +223,7 @@ class CompilerPool::Compiler {
   const PyTorchHeaders* headers_ = nullptr;  // The sandbox holds these headers.
   uint64_t last_id_ = 0;
   uint64_t last_request_ = 0;
+  Duration charged_{};
   mutable std::mutex mutex_;  // guards the replacement of what follows
   std::filesystem::path folder_;
   Subprocess child_;
@@ -331,6 +352,7 @@ CompileDone CompilerPool::ServeForItsDevice(Compiler& compiler, const CompileOrd
   TimePoint begin = SystemClock().Now();
   SharedCompileResult result = Compile(compiler, order, *headers);
   double ms = std::chrono::duration<double, std::milli>(SystemClock().Now() - begin).count();
+  const double charged_ms = std::chrono::duration<double, std::milli>(compiler.charged()).count();
   auto* outcome = std::get_if<Outcome>(&result);
   if (!outcome && !order.triton) sound_ = true;
   const Blame blame = outcome ? WhomItBlames(*outcome) : Blame::kNobody;
@@ -340,11 +362,9 @@ CompileDone CompilerPool::ServeForItsDevice(Compiler& compiler, const CompileOrd
   }
   if (outcome && MayComeFromSource(*outcome))
     std::get<Infrastructure>(*outcome).provoked = CompilesControl(compiler, order, *headers);
-  // Workers with more memory may share the cache.
-  if (!outcome || !(IsInfrastructure(*outcome) || CauseOf(*outcome) == Cause::kCompilerMemory ||
-                    SuspendedTime() != suspended))
+  if (!outcome || !(MayComeFromMachine(*outcome) || SuspendedTime() != suspended))
     cache_.Add(key, result);
-  return {std::move(result), ms};
+  return {std::move(result), ms, charged_ms};
 }
 
 bool CompilerPool::CompilesControl(Compiler& compiler, const CompileOrder& like,
@@ -408,6 +428,10 @@ SharedCompileResult CompilerPool::Compile(Compiler& compiler, const CompileOrder
     if (std::holds_alternative<Compiler::TooLate>(answer)) {
       return Outcome(Timeout{Stage::kCompile});
     }
+    if (std::holds_alternative<Compiler::Starved>(answer))
+      return Outcome(Infrastructure{
+          InfrastructureKind::kTooNoisy,
+          "the compiler got less than a tenth of a core; reduce the load of this machine"});
     if (const auto* large = std::get_if<Compiler::TooLarge>(&answer))
       return Outcome(ResourceError{
           fmt::format("the compiler exceeded its memory limit of {} MiB on this worker",
@@ -437,6 +461,11 @@ SharedCompileResult CompilerPool::Compile(Compiler& compiler, const CompileOrder
     }
     answered_ = true;
     if (auto* outcome = std::get_if<Outcome>(&reply.result)) {
+      // The machine may have killed one of the compiler's tools.
+      if (attempt == 0 && CauseOf(*outcome) == Cause::kCompiler) {
+        compiler.End();
+        continue;
+      }
       if (auto* error = std::get_if<CompileError>(outcome)) {
         error->log = CutLog(std::move(error->log), options_.limits.log_bytes);
       }

@@ -187,6 +187,34 @@ TEST_F(TimedSupervisor, ABombIsKilledAndTheNextCandidateIsFine) {
   EXPECT_EQ(Label("good"), "correct");
 }
 
+TEST_F(TimedSupervisor, ACompilersLimitCountsItsCpuTimeAndNotItsWaitForACore) {
+  options_.limits.compile = 1500ms;
+  Start();
+  EXPECT_EQ(Label("starved for a while"), "correct");
+  EXPECT_EQ(Label("spin in children"), "timeout(compile)");
+}
+
+TEST_F(TimedSupervisor, AStarvedCompilerIsTheMachinesFailureAndIsNotCached) {
+  options_.limits.compile = 500ms;
+  Start();
+  const Outcome starved = Judge("starved once").outcome;
+  ASSERT_EQ(OutcomeLabel(starved), "infrastructure(too_noisy)");
+  EXPECT_FALSE(std::get<Infrastructure>(starved).provoked);
+  EXPECT_EQ(Label("starved once"), "correct");
+}
+
+TEST_F(Supervisor, AKilledToolIsRunAgainAndItsFailureIsNotCached) {
+  Start();
+  EXPECT_EQ(Label("tool killed once"), "correct");
+  for (int call = 0; call < 2; ++call) {
+    const Evaluation killed = Judge("tool killed");
+    EXPECT_EQ(OutcomeName(killed.outcome), std::string("resource_error"));
+    const auto compile = std::ranges::find(killed.stages, Stage::kCompile, &StageTime::stage);
+    ASSERT_NE(compile, killed.stages.end());
+    EXPECT_GT(compile->ms, 0) << "a cached result takes no time";
+  }
+}
+
 TEST_F(TimedSupervisor, ACompilationThatIsSlowOnlyOnTheHostIsALimit) {
   options_.limits.compile = 1500ms;
   Start();
@@ -229,7 +257,7 @@ TEST_F(Supervisor, LiesOfATakenOverCompilerNeverBecomeAResult) {
   Start();
   EXPECT_EQ(Label("good"), "correct");
   for (const char* lie : {"lie: another request", "lie: another device", "lie: other kernels",
-                          "lie: correct", "lie: no binary", "lie: rubbish"}) {
+                          "lie: correct", "lie: starved", "lie: no binary", "lie: rubbish"}) {
     EXPECT_EQ(Label(lie), "violation(disturbs)") << lie;
   }
   EXPECT_EQ(Label("good again"), "correct");

@@ -109,7 +109,7 @@ void TritonBuilder::CompileWithin(Duration limit, const std::vector<TritonKernel
   const auto wait = [&] {
     for (auto& [key, future] : pending) {
       CompileDone done = future.get();
-      compile_ms_ += done.ms;
+      compile_ms_ += done.charged_ms;
       compiled_[key] = std::move(done.result);
     }
     pending.clear();

@@ -30,7 +30,7 @@ TritonBuilder CountingBuilder(const DeviceFacts& device, int& compilations, Dura
   const auto submit = [&compilations](const CompileOrder& order, const auto& done) {
     ++compilations;
     const TritonKernel kernel = order.triton.value_or(TritonKernel{});
-    done(CompileDone{std::make_shared<const CompiledCandidate>(FakeCubinOf(kernel)), 1000});
+    done(CompileDone{std::make_shared<const CompiledCandidate>(FakeCubinOf(kernel)), 1000, 1000});
   };
   return {{.submit = submit, .device = device, .fresh = true, .limit = limit},
           std::make_shared<const CompiledCandidate>()};
@@ -64,7 +64,8 @@ TEST(TritonBuilder, PastItsLimitCompilesUntunedKernelsAndOneConfigurationThatFit
     compiled.push_back(kernel.ir);
     CompiledCandidate cubin = FakeCubinOf(kernel);
     if (kernel.ir == "1") cubin.kernels[0].triton = TritonLayout{.shared_bytes = 1 << 20};
-    done(CompileDone{std::make_shared<const CompiledCandidate>(cubin),
+    // Every compilation waits a minute for a core, which does not count.
+    done(CompileDone{std::make_shared<const CompiledCandidate>(cubin), 60000,
                      kernel.ir == "0" ? 11000.0 : 1000.0});
   };
   TritonBuilder builder(

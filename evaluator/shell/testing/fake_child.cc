@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <cstdlib>
+#include <ctime>
 #include <filesystem>
 #include <optional>
 #include <string>
@@ -29,6 +30,29 @@ constexpr const char* kElf =
 
 [[noreturn]] void Hang() {
   for (;;) pause();
+}
+
+// Uses CPU time in processes that each end soon, as a compiler driver's tools do.
+[[noreturn]] void SpinInChildren() {
+  for (;;) {
+    if (fork() == 0) {
+      while (clock() < CLOCKS_PER_SEC / 20) continue;
+      _exit(0);
+    }
+    wait(nullptr);
+  }
+}
+
+// Keeps this process off the CPU, as a crowded machine does.
+void StopFor(unsigned seconds) {
+  const pid_t self = getpid();
+  if (fork() == 0) {
+    sleep(seconds);
+    // A starved parent may not have stopped yet.
+    while (kill(self, SIGCONT) == 0) usleep(100'000);
+    _exit(0);
+  }
+  raise(SIGSTOP);
 }
 
 void TakeMemory(size_t mib) {
@@ -78,6 +102,13 @@ int BeCompiler(FrameSocket& parent) {
     if (text == "hang") Hang();
     if (text.starts_with("hang on the host") && request.device_kind == DeviceKind::kHost) Hang();
     if (text == "hang with a child" && fork() >= 0) Hang();
+    if (text == "spin in children") SpinInChildren();
+    if (text == "starved for a while") StopFor(3);
+    if (text == "starved once" && FirstOfTwo()) StopFor(1000);
+    if (text == "tool killed" || (text == "tool killed once" && FirstOfTwo()))
+      reply.result = Outcome(ResourceError{"the compiler was stopped", Cause::kCompiler});
+    if (text == "lie: starved")
+      reply.result = Outcome(Infrastructure{InfrastructureKind::kTooNoisy, "starved"});
     if (text == "crash") abort();
     if (constexpr std::string_view kTake = "two processes take "; text.starts_with(kTake))
       TakeMemoryTwice(*ParseWhole<size_t>(text.substr(kTake.size())));
