@@ -133,7 +133,7 @@ void ReadStopReason(const std::string& reason, ModelReply& reply) {
     reply.Interrupt(SetAsideReason::kRefusedReply);
   if (reason == "model_context_window_exceeded") reply.Interrupt(SetAsideReason::kContextOverflow);
   if (is_one_of({"abort", "error", "insufficient_system_resource", "network_error",
-                 "schema_enforcement_failed"}))
+                 "schema_enforcement_failed", "server_timeout"}))
     reply.Interrupt(SetAsideReason::kAbortedReply);
 }
 

@@ -137,6 +137,7 @@ TEST(StopReasons, ARefusalOrAFullContextIsNoNormalEnd) {
            {"refusal", SetAsideReason::kRefusedReply},
            {"content_filter", SetAsideReason::kRefusedReply},
            {"model_context_window_exceeded", SetAsideReason::kContextOverflow},
+           {"server_timeout", SetAsideReason::kAbortedReply},
            {"abort", SetAsideReason::kAbortedReply}}) {
     EXPECT_EQ(fault(R"({"content": [], "stop_reason": ")" + word + R"("})", ModelApi::kMessages),
               expected);
