@@ -117,17 +117,24 @@ std::optional<ReadArchive> AnswerArchiveRequest(TimePoint now, const WorkerId& w
   const EpisodePlan* plan = job.episode();
   if (plan == nullptr || now < job.archive_read_at + kArchiveReadInterval) return std::nullopt;
   job.archive_read_at = now;
-  auto run = runs.find(plan->id.run);
-  const PolicySpec policy = PolicyOf(run->second.spec());
+  const RunSpec& spec = runs.at(plan->id.run).spec();
+  const PolicySpec policy = PolicyOf(spec);
   ArchiveQuery query{plan->id.run, plan->task, plan->id.group, ArchiveSizeOf(policy),
                      ContinuesFromArchive(policy)};
   query.parents = ArchiveParentsOf(policy);
-  while (!IsValidationGroup(query.group) && ContinuesStartRun(run->second.spec())) {
-    run = runs.find(StartRunOf(run->second.spec()));
-    if (run == runs.end()) break;  // A deleted run's kernels are gone.
-    query.earlier_runs.push_back(run->first);
-  }
+  if (!IsValidationGroup(query.group)) query.earlier_runs = RunsOfArchive(spec, runs);
   return ReadArchive{worker, job.id, std::move(query)};
+}
+
+std::vector<RunId> RunsOfArchive(const RunSpec& spec, const std::map<RunId, TrainingRun>& runs) {
+  std::vector<RunId> earlier;
+  for (const RunSpec* last = &spec; ContinuesStartRun(*last);) {
+    const auto run = runs.find(StartRunOf(*last));
+    if (run == runs.end()) break;  // A deleted run's kernels are gone.
+    earlier.push_back(run->first);
+    last = &run->second.spec();
+  }
+  return earlier;
 }
 
 }  // namespace warpsmith

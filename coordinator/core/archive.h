@@ -58,4 +58,8 @@ struct JudgedStep {
     TimePoint now, const WorkerId& worker, const AskArchive& request, JobTable& jobs,
     const LeaseTable& leases, const std::map<RunId, TrainingRun>& runs);
 
+// Returns the earlier runs whose kernels this run's archive includes, newest first.
+[[nodiscard]] std::vector<RunId> RunsOfArchive(const RunSpec& spec,
+                                               const std::map<RunId, TrainingRun>& runs);
+
 }  // namespace warpsmith

@@ -150,6 +150,13 @@ TEST_F(ArchiveRuns, AContinuedRunStartsFromTheKernelsOfTheEarlierOne) {
   LearnerSays("lena", weights);
   Says(kAnna, WeightsInUse{second, {1, 0}});
   EXPECT_THAT(Shown(Heard<AssignJob>(kAnna).at(0)), ElementsAre(1.25));
+
+  const ClientReply refused = Ask(DeleteRun{first});
+  ASSERT_TRUE(std::holds_alternative<RequestFailed>(refused));
+  EXPECT_THAT(std::get<RequestFailed>(refused).why,
+              testing::HasSubstr("run 2 continues the archive"));
+  Ask(CancelRun{second});
+  EXPECT_FALSE(std::holds_alternative<RequestFailed>(Ask(DeleteRun{first})));
 }
 
 TEST_F(ArchiveRuns, ValidationNeverSeesTheKernelsOfEarlierRounds) {

@@ -2,6 +2,13 @@
 // of candidates.
 #include "coordinator/core/retention.h"
 
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/model/runs/policy_kind.h"
+#include "coordinator/core/archive.h"
+
 namespace warpsmith {
 
 std::string Retention::WhyKept(const TrainingRun& run) const {
@@ -10,6 +17,11 @@ std::string Retention::WhyKept(const TrainingRun& run) const {
     return "run " + number + " has not ended: `warpsmith cancel " + number + "` first";
   if (!run.finals.jobs.empty())
     return "the best kernels of run " + number + " are still being confirmed: try again afterwards";
+  for (const auto& [id, later] : state_.live)
+    if (std::ranges::count(RunsOfArchive(later->spec(), state_.runs), run.id()) > 0 &&
+        ArchiveSizeOf(PolicyOf(later->spec())) > 0)
+      return fmt::format("run {} continues the archive of run {}: try again when it has ended",
+                         id.value(), number);
   return "";
 }
 
