@@ -22,6 +22,7 @@ from warpsmith_engine.train import conversation_files
 from warpsmith_engine.train.chat import ChatEncoder
 from warpsmith_engine.train.conversation_files import ConversationFiles
 from warpsmith_engine.train.conversation_formats import parse_conversation
+from warpsmith_engine.train.dropped_parts import MarkedConversation
 
 PARAMETERS = {"type": "object", "properties": {"source": {"type": "string", "description": "."}}}
 TOOL = {"name": "verify", "description": "Checks a kernel.", "parameters": PARAMETERS}
@@ -329,3 +330,84 @@ def test_work_does_not_grow_with_what_lies_beyond_the_context(tiny_base, tmp_pat
     ):
         work_of(make(20))  # This fills the format's caches.
         assert work_of(make(20)) == work_of(make(200)) != {}
+
+
+def agent_row(**changes):
+    """Returns a conversation with a tool call, without reasoning. `changes` replace its parts."""
+    call = {"id": "call00001", "type": "function", "function": CALL}
+    parts = {"role": "system", "beside": "", "calls": [call]} | changes
+    messages = [
+        {"role": parts["role"], "content": "PARTrules"},
+        {"role": "user", "content": "PARTtask"},
+        {"role": "assistant", "content": parts["beside"], "tool_calls": parts["calls"]},
+        {"role": "tool", "tool_call_id": "call00001", "name": "verify", "content": "PARTverdict"},
+        {"role": "assistant", "content": "PARTanswer"},
+    ]
+    return {"tools": AGENT["tools"], "messages": messages}
+
+
+def call_with(source):
+    function = {"name": "verify", "arguments": {"source": source}}
+    return {"id": "call00001", "type": "function", "function": function}
+
+
+@pytest.mark.parametrize(
+    ("name", "changes", "dropped"),
+    [
+        ("gptoss", {"calls": [call_with("one"), call_with("two")]}, "tool call 2 of message 3"),
+        ("llama3_1", {"beside": "I verify it."}, "the text of message 3"),
+        ("smollm2", {"calls": None, "beside": "Go."}, "the definition of a tool"),
+    ],
+)
+def test_a_row_is_refused_with_the_part_that_the_template_drops(
+    tiny_base, tmp_path, name, changes, dropped
+):
+    chat, _ = with_real_template(tiny_base, tmp_path, name)
+    with pytest.raises(InputError, match=f"drops {dropped}"):
+        chat.conversation(parse_conversation(agent_row(**changes), {}), 10**6)
+
+
+def test_a_developer_message_becomes_a_system_message_as_in_vllm(tiny_base, tmp_path):
+    chat, _ = with_real_template(tiny_base, tmp_path, "qwen3")
+    developer, system = (
+        chat.conversation(parse_conversation(agent_row(role=role), {}), 10**6)
+        for role in ("developer", "system")
+    )
+    assert developer == system
+
+
+def test_published_templates_lose_exactly_the_rows_that_they_drop_a_part_of(
+    tiny_base, tmp_path, monkeypatch
+):
+    chat, tokenizer = with_real_template(tiny_base, tmp_path, "qwen3")
+    plain = [each for each in agent_row()["messages"] if each["content"] and each["role"] != "tool"]
+    rows = [
+        agent_row(role="developer"),
+        agent_row(beside="PARTbeside"),
+        agent_row(calls=[call_with("PARTone"), call_with("PARTtwo")]),
+        {"messages": plain},
+        {"messages": [*plain, {"role": "user", "content": "PARTagain"}, plain[-1]]},
+    ]
+
+    def text_of(row):
+        try:
+            encoded = chat.conversation(parse_conversation(row, {}), 10**6)
+        except InputError:
+            return None
+        return "".join(tokenizer.decode(one.ids) for one in encoded.sequences)
+
+    folder = Path(distribution("trl").locate_file("trl/chat_templates"))
+    fates = Counter()
+    for path in sorted(set(folder.glob("*.jinja")) - set(folder.glob("*_training.jinja"))):
+        tokenizer.chat_template = path.read_text()
+        chat._format = ChatFormat(tokenizer)
+        for number, row in enumerate(rows):
+            with monkeypatch.context() as patch:
+                patch.setattr(MarkedConversation, "check_reply", lambda *_: None)
+                if (unchecked := text_of(row)) is None:
+                    continue
+            parts = re.findall(r"PART[a-z]+|KERNEL|Checks a kernel", json.dumps(row))
+            is_whole = all(part in unchecked for part in parts)
+            assert (text_of(row) is not None) == is_whole, (path.name, number)
+            fates[is_whole] += 1
+    assert fates[True] > 200 and fates[False] > 0, fates

@@ -14,7 +14,7 @@ from transformers import PreTrainedTokenizerBase
 
 from warpsmith_engine.errors import InputError
 from warpsmith_engine.literal_text import LiteralText
-from warpsmith_engine.messages import REASONING_KEYS, Message
+from warpsmith_engine.messages import REASONING_KEYS, Message, without_developer_role
 
 _MARKER = "WarpsmithReplyMarker"
 _QUESTION: Message = {"role": "user", "content": "user"}
@@ -94,9 +94,10 @@ class ChatFormat:
         return [*self.encode(text), self._end_of_turn]
 
     def as_text(self, chat: Conversation) -> Conversation:
-        """Returns a conversation whose spelled special tokens `encode` keeps as text."""
+        """Returns the conversation for the template. `encode` keeps its spelled tokens as text."""
         try:
-            messages = [self._literal.hide_in_message(each) for each in chat.messages]
+            messages = without_developer_role(chat.messages, str(self._tokenizer.chat_template))
+            messages = [self._literal.hide_in_message(each) for each in messages]
             return replace(chat, messages=messages, tools=self._literal.hide_in_tools(chat.tools))
         except RecursionError as error:
             raise InputError("a message or a tool is nested too deeply") from error

@@ -31,6 +31,17 @@ def template_message(message: object) -> Message:
     return parsed
 
 
+def without_developer_role(messages: list[Message], chat_template: str) -> list[Message]:
+    """Merges all instructions into one system message, unless the template knows `developer`."""
+    knows_role = any(f"{quote}developer{quote}" in chat_template for quote in "\"'")
+    if knows_role or all(each["role"] != "developer" for each in messages):
+        return messages
+    roles = ("system", "developer")
+    texts = [each["content"] for each in messages if each["role"] in roles and each["content"]]
+    others = [each for each in messages if each["role"] not in roles]
+    return [{"role": "system", "content": "\n\n".join(texts)}, *others]
+
+
 def _is_text_part(part: object) -> bool:
     return isinstance(part, dict) and isinstance(part.get("text"), str)
 

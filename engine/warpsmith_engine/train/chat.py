@@ -6,6 +6,7 @@ from dataclasses import dataclass, field, replace
 from warpsmith_engine.chat_format import ChatFormat, Conversation
 from warpsmith_engine.errors import InputError
 from warpsmith_engine.models import load_tokenizer
+from warpsmith_engine.train.dropped_parts import MarkedConversation
 
 _CUT_MARGIN_TOKENS = 256
 _MANY_CHARACTERS_PER_TOKEN = 16
@@ -61,7 +62,8 @@ class ChatEncoder:
 
         Replies share a sequence while each prompt extends the previous reply. A template that
         rewrites earlier messages, for example to remove their reasoning, starts a new sequence.
-        A message with `weight: 0` is only context, as in OpenAI's fine-tuning files.
+        A message with `weight: 0` is only context, as in OpenAI's fine-tuning files. The
+        template must keep every part of a trained reply and of the messages before it.
         """
         chat = self._format.as_text(chat)
         chat = replace(chat, messages=[self._format.normalized(each) for each in chat.messages])
@@ -75,6 +77,7 @@ class ChatEncoder:
         encoded = EncodedConversation()
         text = ""  # of the last sequence
         first_that_may_fit = 0
+        marked, checked = MarkedConversation(self._format, chat), 0
         for index in trained:
             if index < first_that_may_fit:
                 continue
@@ -89,6 +92,9 @@ class ChatEncoder:
             reply = self._format.reply_ids(chat, index, prompt_text)
             if len(prompt) + len(reply) > context_tokens:
                 continue
+            context = set(range(checked, index)).difference(trained)
+            marked.check_reply(index, sorted(context))
+            checked = index
             if not last.ids or prompt[: len(last.ids)] != last.ids:
                 last = TrainedSequence([], [])
                 encoded.sequences.append(last)
