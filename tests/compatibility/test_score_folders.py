@@ -49,7 +49,9 @@ def test_an_interrupted_score_requests_only_the_missing_replies(release, tmp_pat
     assert len(journals) == 2 and json.loads((out / "sampling.json").read_text())["run"] != 0
 
     server = ModelServer("new")
-    result = score(tmp_path, server.command(SAMPLES))
+    # The releases up to 0.7 stored no proof of the model's weights.
+    vouches = ["--same-model"] * has_another_baseline(release)
+    result = score(tmp_path, [*server.command(SAMPLES), *vouches])
     assert result["answers"] == PROBLEMS * SAMPLES
     assert len(served) + len(server.kernels) == PROBLEMS * SAMPLES * TURNS
     for path, text in journals.items():

@@ -217,12 +217,49 @@ def test_replies_are_reused_only_for_the_same_weights(folder):
     assert json.loads(score_at(moved, "--same-model", "--json").stdout)["reused"]["answers"] == 1
     assert all(request["path"] == "/v1/models" for request in moved.requests)
 
-    # An unfinished score needs no proof, but it must not go on with another server.
-    state = folder / "scores/org_tiny/sampling.json"
-    state.write_text(json.dumps(json.loads(state.read_text()) | {"finished": False}))
     server.weights = None
     assert "another server" in score_at(server).stderr
-    assert "gives no proof" in str(json.loads(score_at(moved, "--json").stdout)["warnings"])
+
+
+def test_an_interrupted_score_resumes_without_proof_only_if_the_user_vouches(folder):
+    asked, interrupted = threading.Event(), threading.Event()
+
+    def script(_, request):
+        if request["path"] == "/v1/models":
+            return CARDS
+        asked.set()
+        return "held", interrupted, ("says", REPLY)
+
+    server = ScriptedServer(script, lists_models=True)
+    server.weights = None
+    words = [f"--url={server.url}", "--against=eager", "--samples=4"]
+    first = [WARPSMITH, "score", "suite.yaml", "--device=simulated", *words]
+    pipe = {"stderr": subprocess.PIPE, "text": True}
+    with subprocess.Popen(first, preexec_fn=die_with_parent, **pipe) as process:
+        await_("a request", asked.is_set)
+        process.send_signal(signal.SIGINT)
+        interrupted.set()
+        assert "the same command with --same-model resumes" in process.communicate()[1]
+    refused = score(*words)
+    assert refused.returncode == 2 and "nothing proves" in refused.stderr
+    assert json.loads(score(*words, "--same-model", "--json").stdout)["answers"] == 12
+
+
+def test_openais_key_goes_only_to_the_address_that_it_belongs_to(folder, monkeypatch):
+    monkeypatch.setenv("OPENAI_API_KEY", "secret-key")
+
+    def keys_sent(*words, is_base_url=False):
+        server = ScriptedServer(
+            lambda _, one: CARDS if "models" in one["path"] else ("says", REPLY), lists_models=True
+        )
+        monkeypatch.setenv("OPENAI_BASE_URL", server.url if is_base_url else f"{server.url}/other")
+        words = [f"--url={server.url}", "--problems=1_a", "--depth=verify", *words]
+        assert score(*words, f"--out={server.url.split(':')[2]}").returncode == 0
+        return {key for key in server.keys if key}
+
+    assert keys_sent() == set()
+    assert keys_sent(is_base_url=True) == {"Bearer secret-key"}
+    assert keys_sent("--key-env=OPENAI_API_KEY") == {"Bearer secret-key"}
 
 
 def test_a_server_that_holds_a_runs_weights_is_not_scored_as_its_model(folder):
@@ -284,6 +321,7 @@ def test_no_reply_is_requested_twice(folder, monkeypatch):
         return ("held", interrupted, ("slow", 7, REPLY)) if len(replies) <= 2 else ("says", REPLY)
 
     server = ScriptedServer(script, lists_models=True)
+    monkeypatch.setenv("OPENAI_BASE_URL", server.url)
     words = [f"--url={server.url.removesuffix('/v1')}", "--turns=2", "--against=eager"]
     first = [WARPSMITH, "score", "suite.yaml", "--device=simulated", *words]
     with subprocess.Popen(first, preexec_fn=die_with_parent) as process:

@@ -19,8 +19,9 @@ void AddSamplingFlags(CLI::App* app, ScoreOptions& o, CLI::Option* answers) {
   for (CLI::Option* option :
        {url, models,
         app->add_option("--model", o.model, "model in the model list, or on the server at --url"),
-        app->add_option("--key-env", o.key_env, "variable that holds the API key for --url")
-            ->capture_default_str()
+        app->add_option("--key-env", o.key_env,
+                        "variable that holds the API key for --url (default: OPENAI_API_KEY, but "
+                        "only for OPENAI_BASE_URL, or else for OpenAI)")
             ->needs(url),
         app->add_option("--turns", o.turns,
                         "candidates per episode, with feedback; the best counts")

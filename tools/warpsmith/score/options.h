@@ -26,7 +26,7 @@ struct ScoreOptions {
   std::string model;
   std::string models;
   std::string url;
-  std::string key_env = "OPENAI_API_KEY";
+  std::string key_env;
   int turns = 1;
   std::optional<int64_t> max_tokens;
   std::optional<int64_t> context_tokens;

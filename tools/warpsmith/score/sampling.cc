@@ -112,7 +112,6 @@ void AddSpending(const Spending& spent, Spending& sum) {
 struct SamplingState {
   Json settings = {};
   ModelIdentity model = {};
-  bool finished = false;
   std::string key = {};      // It distinguishes this folder's submissions from those of others.
   uint64_t runs = 0;         // This many runs have ended and are in the journal.
   Spending unrecorded = {};  // Those runs spent this on requests that are not in the journal.
@@ -142,17 +141,12 @@ struct SamplingState {
     state.settings = *saved;
     if (!read("unrecorded", state.unrecorded)) state.unrecorded = {};
     state.model = ModelIdentity::Read(json.value("model", Json()));
-    // Release 0.7 stored neither the model's identity nor this flag.
-    std::error_code ignored;
-    if (!read("finished", state.finished))
-      state.finished = state.run == 0 && fs::exists(out / "score.json", ignored);
     return state;
   }
 
   [[nodiscard]] Status Save(const fs::path& out) const {
     const Json json{{"settings", settings},
                     {"model", model.Write()},
-                    {"finished", finished},
                     {"key", key},
                     {"runs", runs},
                     {"unrecorded", ToJson(unrecorded)},
@@ -184,11 +178,6 @@ class Sampler {
                      }));
     MarkBadTasks();
     state_.settings = SettingsJson(options_, model_);
-    if ((!stored_.empty() || state_.run != 0) && !options_.same_model &&
-        MatchModels(state_.model, model_.identity) != ModelMatch::kSame)
-      sheet_.warnings.emplace_back(
-          "This score resumed an interrupted one, and the server gives no proof that its weights "
-          "are unchanged. If you have replaced them, choose another --out.");
     // A busy server gives no fingerprint, and the stored one still describes the stored replies.
     if (!model_.identity.fingerprint.empty() || stored_.empty())
       state_.model = model_.identity;
@@ -389,7 +378,6 @@ class Sampler {
     state_.run = run.value();
     state_.started_at_ms = status.started_at_ms;
     state_.on_private_cluster = cluster_.is_private();
-    state_.finished = false;
     submitted_ = true;
     RETURN_IF_ERROR(state_.Save(out_));
     if (options_.run) WarnOfTrainedTasks(*client, run);
@@ -511,10 +499,9 @@ class Sampler {
         status.finished_evaluations * options_.turns >= status.budget_evaluations;
     if (failed && !has_spent_budget)
       return Fail(ErrorCode::kUnavailable,
-                  fmt::format("sampling has {}: {}\nThe same command continues with the missing "
-                              "samples.",
+                  fmt::format("sampling has {}: {}\nThe {} continues with the missing samples.",
                               status.state == RunState::kFailed ? "failed" : "been cancelled",
-                              Printable(status.problem)));
+                              Printable(status.problem), ResumingCommand(options_, model_)));
     for (const auto& [id, digest] : digests) completed_.insert(id);
     return {};
   }
@@ -567,23 +554,20 @@ Status CheckSampling(const ScoreOptions& options, const ScoredModel& model, cons
                             "another --out",
                             out.string(), JsonLine(state.settings), JsonLine(settings)));
   const ModelMatch match = MatchModels(state.model, model.identity);
-  if (options.same_model || match == ModelMatch::kSame ||
-      (match == ModelMatch::kUnknown && !state.finished))
-    return {};
+  if (options.same_model || match == ModelMatch::kSame) return {};
   return Fail(ErrorCode::kInvalidInput,
               fmt::format("{} holds {}; choose another --out, or add --same-model to reuse the "
                           "replies if you know that the model is unchanged",
                           out.string(),
                           match == ModelMatch::kOther
                               ? "replies from other weights, another server or other prompts"
-                              : "a finished score, and nothing proves that the same weights are "
-                                "still served under this name"));
+                              : "replies, and nothing proves that the same weights are still "
+                                "served under this name"));
 }
 
-Status MarkScoreFinished(const fs::path& out) {
-  ASSIGN_OR_RETURN(SamplingState state, SamplingState::Load(out));
-  state.finished = true;
-  return state.Save(out);
+std::string ResumingCommand(const ScoreOptions& options, const ScoredModel& model) {
+  const bool needs_flag = !model.name.empty() && !model.identity.is_proof && !options.same_model;
+  return needs_flag ? "same command with --same-model" : "same command";
 }
 
 Status SampleAnswers(const ScoreOptions& options, const ScoredModel& model, const fs::path& out,

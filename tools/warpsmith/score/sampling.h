@@ -20,7 +20,7 @@ namespace warpsmith {
 [[nodiscard]] bool HasPrivateRun(const std::filesystem::path& out);
 
 // kInvalidInput: a setting is invalid, or `out` holds replies from other settings or another model.
-// If nothing shows whether the model is the same, only an unfinished score may go on.
+// If nothing shows whether the model is the same, the user must vouch for it.
 [[nodiscard]] Status CheckSampling(const ScoreOptions& options, const ScoredModel& model,
                                    const std::filesystem::path& out);
 
@@ -31,7 +31,7 @@ namespace warpsmith {
                                    const std::filesystem::path& out, ScoreCluster& cluster,
                                    ScoreSheet& sheet);
 
-// Records that every sample has a verdict, so that a later call is no resumption.
-[[nodiscard]] Status MarkScoreFinished(const std::filesystem::path& out);
+// Returns the words for the command that continues this score.
+[[nodiscard]] std::string ResumingCommand(const ScoreOptions& options, const ScoredModel& model);
 
 }  // namespace warpsmith

@@ -124,8 +124,8 @@ class ScoreCommand {
     if (has_model()) status = SampleAnswers(options_, model_, out_, cluster_, sheet_);
     if (status) status = EvaluateAnswers(out_, cluster_, sheet_);
     if (!status && cluster_.interrupted()) {
-      fmt::print(stderr, "warpsmith: interrupted; the same command resumes from {}\n",
-                 out_.string());
+      fmt::print(stderr, "warpsmith: interrupted; the {} resumes from {}\n",
+                 ResumingCommand(options_, model_), out_.string());
       return kInterruptedStatus;
     }
     if (!status) return tl::unexpected(status.error());
@@ -214,8 +214,6 @@ class ScoreCommand {
     const std::string page = out_ / "report.html";
     RETURN_IF_ERROR(KeepScoreOfOtherProblems(out_, sheet_));
     RETURN_IF_ERROR(WriteFileAtomically(out_ / "score.json", result.json + "\n"));
-    if (has_model() && result.summary.infrastructure_failures == 0)
-      RETURN_IF_ERROR(MarkScoreFinished(out_));
     // The score stands if the cluster rejects the summary, which only its dashboard would show.
     if (Client* client = cluster_.connection())
       (void)client->Ask<ScoreList>(PutScore{result.summary});

@@ -40,6 +40,16 @@ Result<std::string> ApiRoot(std::string url) {
   return std::ranges::count(url, '/') == 2 ? url + "/v1" : url;
 }
 
+// Returns the variable whose key the server gets, or "". OpenAI's clients send OPENAI_API_KEY to
+// the address in OPENAI_BASE_URL, or else to OpenAI, and no other server must learn it unasked.
+std::string KeyVariable(const ScoreOptions& options, const std::string& url) {
+  if (!options.key_env.empty()) return options.key_env;
+  const char* base = std::getenv("OPENAI_BASE_URL");
+  const bool has_base = base != nullptr && *base != '\0';
+  return ApiRoot(has_base ? base : "https://api.openai.com").value_or("") == url ? "OPENAI_API_KEY"
+                                                                                 : "";
+}
+
 const char* DialectOf(const std::string& url, const ModelCard& card) {
   if (card.owner == "warpsmith") return "embedded";
   if (card.owner == "vllm") return "vllm";
@@ -52,11 +62,15 @@ const char* DialectOf(const std::string& url, const ModelCard& card) {
 
 Result<ScoredModel> DiscoverModel(const ScoreOptions& options) {
   ASSIGN_OR_RETURN(const std::string url, ApiRoot(options.url));
-  const char* key = std::getenv(options.key_env.c_str());
+  const std::string key_env = KeyVariable(options, url);
+  const char* key = std::getenv(key_env.c_str());
   const HttpEndpoint server{.url = url, .key = key == nullptr ? "" : key};
   ASSIGN_OR_RETURN(
       const auto cards,
-      FetchModelCards(server, "put its API key into " + options.key_env).map(ReadModelCards));
+      FetchModelCards(server, key_env.empty()
+                                  ? "name the variable that holds its API key with --key-env"
+                                  : "put its API key into " + key_env)
+          .map(ReadModelCards));
   ModelCard card{.id = options.model};
   if (const auto named = std::ranges::find(cards, options.model, &ModelCard::id);
       named != cards.end()) {
@@ -75,7 +89,7 @@ Result<ScoredModel> DiscoverModel(const ScoreOptions& options) {
   std::string list = fmt::format("[served]\nurl = {}\ndialect = \"{}\"\npatience_s = 120\n",
                                  JsonLine(url), DialectOf(url, card));
   if (!card.id.empty()) list += fmt::format("model = {}\n", JsonLine(card.id));
-  if (!server.key.empty()) list += fmt::format("key_env = {}\n", JsonLine(options.key_env));
+  if (!server.key.empty()) list += fmt::format("key_env = {}\n", JsonLine(key_env));
   // A score needs no token ids, and the proxy that provides TLS ends requests that stay silent.
   if (const Dialect* dialect = FindDialect(DialectOf(url, card));
       url.starts_with("https://") && dialect != nullptr && !dialect->wants.empty())

@@ -231,8 +231,8 @@ std::vector<std::string> CoverageWarnings(const LevelTally& all, const Listing& 
         "Problems with fewer than {} scored answers: {}. Their pass@k uses the answers they have.",
         most_samples, fewer));
   if (all.failures > 0)
-    warnings.push_back(
-        fmt::format("Answers without a verdict: {}. The same command retries them.", all.failures));
+    warnings.push_back(fmt::format(
+        "Answers without a verdict: {}. Resuming the score retries them.", all.failures));
   if (listing.direct > 0)
     warnings.push_back(fmt::format(
         "Answers whose host code ran directly: {}. Their times include it.", listing.direct));
