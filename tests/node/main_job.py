@@ -33,6 +33,8 @@ RUN, STEPS = "qwen3_8b", 3
 RUN_FILE = f"{RUN}.yaml"
 PROGRAM = BIN / "warpsmith"
 TIMEOUT_S = 7200  # This only guards against hangs.
+# The other reasons count replies, whose tasks remain in the run.
+REASONS_OF_TASKS = {"bad_task", "missing_part", "prompt_failed", "prompt_too_long"}
 # A small model writes no kernel, so all of its rewards are equal. The entropy bonus still gives
 # each step a gradient, and the sampler gap then shows that the server uses the changed adapter.
 SMALLER = {
@@ -215,7 +217,8 @@ def account_for_rows(rows: Path, suite: Path, history: Object) -> dict[str, int]
     fates = {f"left out by the import: {why}": count for why, count in fates.items()}
     # A run sets a task aside when it draws it, so a short run does not meet most of them.
     for items in history["status"]["set_aside"]:
-        if any(task.startswith(f"{written['suite']}/") for task in items["tasks"]):
+        is_own = any(task.startswith(f"{written['suite']}/") for task in items["tasks"])
+        if is_own and items["reason"] in REASONS_OF_TASKS:
             fates[f"set aside by the run: {items['reason']}"] = items["count"]
             remaining -= items["count"]
     return {"remain in the run": remaining, **fates}
