@@ -67,7 +67,7 @@ class ValidationExchange {
   template <typename Message>
   Message Take(std::vector<Message>& messages) {
     const auto chosen = messages.begin() + static_cast<ptrdiff_t>(Draw(messages.size()));
-    const Message message = *chosen;
+    Message message = *chosen;
     if (Draw(4) > 0) messages.erase(chosen);
     return message;
   }

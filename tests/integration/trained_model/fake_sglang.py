@@ -44,12 +44,13 @@ class FakeSglang(http.server.ThreadingHTTPServer):
         self.most_loads = None
         self.rewards_differ = True
         self.held_text, self.held_adapters, self.released = None, [], threading.Event()
+        self.delayed = []  # These adapters were requested by the requests that `holding` delayed.
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     @contextlib.contextmanager
     def holding(self, text):
         """Delays the requests that contain `text`, and yields the adapters that answer them."""
-        self.held_text, self.held_adapters = text, []
+        self.held_text, self.held_adapters, self.delayed = text, [], []
         self.released.clear()
         try:
             yield self.held_adapters
@@ -134,6 +135,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         body = json.loads(self.rfile.read(int(self.headers.get("Content-Length", 0))) or "{}")
         if self.server.is_held(body):
+            self.server.delayed.append(body.get("lora_path"))
             self.server.released.wait()
         with self.server.lock:
             status, reply = self.server.answer(self.path, self.headers["Authorization"], body)

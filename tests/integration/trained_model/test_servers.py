@@ -136,11 +136,11 @@ def test_an_adapter_run_trains_on_while_two_rounds_sample_their_own_versions(clu
     with sglang.holding("1.0 * ") as held:
         [run] = cluster.submit_recipe(spec)
         await_("the last step", lambda: cluster.client.run(run)["version"]["step"] == 3)
-        await_("the requests of both rounds", lambda: len(held) == 4)
+        await_("the requests of both rounds", lambda: len(set(sglang.delayed)) == 2)
         assert cluster.client.run(run)["validation"]["running"]["version"]["step"] == 0
         with sglang.lock:
             sglang.adapters.clear()  # The server has restarted.
     rounds = cluster.finish(run)["validations"]
     assert [(one["version"]["step"], one["evaluations"]) for one in rounds] == [(0, 4), (3, 4)]
     steps = [int(name.rpartition(".")[2]) for name in held]
-    assert steps[:4] == [0, 0, 3, 3] and sorted(steps) == [0] * 4 + [3] * 4
+    assert sorted(steps) == [0] * 4 + [3] * 4
