@@ -93,9 +93,13 @@ ProxyVariable FirstVariableSet(std::initializer_list<const char*> names) {
 
 }  // namespace
 
-HttpProxy HttpProxy::For(const std::string& url) {
+bool IsLoopbackUrl(const std::string& url) {
   // Servers print the wildcard address as their own, and a connection to it stays on this machine.
   constexpr const char* kThisMachine = "localhost,127.0.0.0/8,::1,0.0.0.0,::";
+  return IsHostListed(CanonicalHost(PartOfUrl(url, CURLUPART_HOST)), kThisMachine);
+}
+
+HttpProxy HttpProxy::For(const std::string& url) {
   const bool tunnels = PartOfUrl(url, CURLUPART_SCHEME) == "https";
   // curl ignores HTTP_PROXY, because a CGI request can set it.
   const ProxyVariable variable =
@@ -103,8 +107,7 @@ HttpProxy HttpProxy::For(const std::string& url) {
               : FirstVariableSet({"http_proxy", "all_proxy", "ALL_PROXY"});
   if (variable.value.empty()) return {};
   const std::string host = CanonicalHost(PartOfUrl(url, CURLUPART_HOST));
-  if (IsHostListed(host, kThisMachine) ||
-      IsHostListed(host, FirstVariableSet({"no_proxy", "NO_PROXY"}).value))
+  if (IsLoopbackUrl(url) || IsHostListed(host, FirstVariableSet({"no_proxy", "NO_PROXY"}).value))
     return {};
   const std::string port = PartOfUrl(variable.value, CURLUPART_PORT);
   HttpProxy proxy;

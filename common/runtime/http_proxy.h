@@ -7,6 +7,9 @@
 
 namespace warpsmith {
 
+// Returns whether the URL's host is a loopback or wildcard address. It resolves no name.
+[[nodiscard]] bool IsLoopbackUrl(const std::string& url);
+
 // The variables http_proxy, https_proxy, all_proxy and no_proxy mean what they mean to curl. A
 // request to a loopback or wildcard address never uses a proxy, which could not reach that address
 // and would see the request's key.

@@ -45,7 +45,6 @@ def test_the_scores_of_vllm_equal_those_of_kernelbench(tmp_path, monkeypatch):
     flags = [f"--chat-template={tmp_path / 'template.jinja'}"]
     with started("vllm", tmp_path / "model", flags, tmp_path) as server:
         settings = {"level": 1, "only": "12-34,36-42", "samples": 2, "max_tokens": 256, "seed": 1}
-        monkeypatch.setenv("OPENAI_BASE_URL", server.url)
         settings |= {"url": server.url, "device": "host", "against": "eager", "out": tmp_path / "o"}
         score = warpsmith.score(clone, **settings)
         assert warpsmith.score(clone, **settings)["results"] == score["results"]

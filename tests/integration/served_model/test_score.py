@@ -247,19 +247,20 @@ def test_an_interrupted_score_resumes_without_proof_only_if_the_user_vouches(fol
 
 def test_openais_key_goes_only_to_the_address_that_it_belongs_to(folder, monkeypatch):
     monkeypatch.setenv("OPENAI_API_KEY", "secret-key")
+    remote = "http://models.invalid/v1"
 
-    def keys_sent(*words, is_base_url=False):
-        server = ScriptedServer(
-            lambda _, one: CARDS if "models" in one["path"] else ("says", REPLY), lists_models=True
-        )
-        monkeypatch.setenv("OPENAI_BASE_URL", server.url if is_base_url else f"{server.url}/other")
-        words = [f"--url={server.url}", "--problems=1_a", "--depth=verify", *words]
-        assert score(*words, f"--out={server.url.split(':')[2]}").returncode == 0
-        return {key for key in server.keys if key}
+    def keys_sent(url, *words, base_url=""):
+        """The mock is also the proxy, so it receives the requests for the remote address."""
+        server = ScriptedServer(lambda *_: ("status", 401, {}), lists_models=True)
+        monkeypatch.setenv("http_proxy", server.url.removesuffix("/v1"))
+        monkeypatch.setenv("OPENAI_BASE_URL", base_url)
+        assert score(f"--url={url or server.url}", *words).returncode == 2
+        return server.keys
 
-    assert keys_sent() == set()
-    assert keys_sent(is_base_url=True) == {"Bearer secret-key"}
-    assert keys_sent("--key-env=OPENAI_API_KEY") == {"Bearer secret-key"}
+    assert keys_sent(remote) == {None}
+    assert keys_sent(remote, base_url=remote) == {"Bearer secret-key"}
+    assert keys_sent(remote, "--key-env=OPENAI_API_KEY") == {"Bearer secret-key"}
+    assert keys_sent(None) == {"Bearer secret-key"}
 
 
 def test_a_server_that_holds_a_runs_weights_is_not_scored_as_its_model(folder):
@@ -321,7 +322,6 @@ def test_no_reply_is_requested_twice(folder, monkeypatch):
         return ("held", interrupted, ("slow", 7, REPLY)) if len(replies) <= 2 else ("says", REPLY)
 
     server = ScriptedServer(script, lists_models=True)
-    monkeypatch.setenv("OPENAI_BASE_URL", server.url)
     words = [f"--url={server.url.removesuffix('/v1')}", "--turns=2", "--against=eager"]
     first = [WARPSMITH, "score", "suite.yaml", "--device=simulated", *words]
     with subprocess.Popen(first, preexec_fn=die_with_parent) as process:

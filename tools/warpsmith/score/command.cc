@@ -20,8 +20,8 @@ void AddSamplingFlags(CLI::App* app, ScoreOptions& o, CLI::Option* answers) {
        {url, models,
         app->add_option("--model", o.model, "model in the model list, or on the server at --url"),
         app->add_option("--key-env", o.key_env,
-                        "variable that holds the API key for --url (default: OPENAI_API_KEY, but "
-                        "only for OPENAI_BASE_URL, or else for OpenAI)")
+                        "variable that holds the API key for --url (default: OPENAI_API_KEY for a "
+                        "loopback address, and for OPENAI_BASE_URL or else OpenAI)")
             ->needs(url),
         app->add_option("--turns", o.turns,
                         "candidates per episode, with feedback; the best counts")

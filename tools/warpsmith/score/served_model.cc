@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <vector>
 
+#include "common/runtime/http_proxy.h"
 #include "common/serving/agent_list.h"
 #include "common/serving/core/model_cards.h"
 #include "common/serving/http_call.h"
@@ -41,13 +42,13 @@ Result<std::string> ApiRoot(std::string url) {
 }
 
 // Returns the variable whose key the server gets, or "". OpenAI's clients send OPENAI_API_KEY to
-// the address in OPENAI_BASE_URL, or else to OpenAI, and no other server must learn it unasked.
+// the address in OPENAI_BASE_URL, or else to OpenAI, and no other machine must learn it unasked.
 std::string KeyVariable(const ScoreOptions& options, const std::string& url) {
   if (!options.key_env.empty()) return options.key_env;
   const char* base = std::getenv("OPENAI_BASE_URL");
   const bool has_base = base != nullptr && *base != '\0';
-  return ApiRoot(has_base ? base : "https://api.openai.com").value_or("") == url ? "OPENAI_API_KEY"
-                                                                                 : "";
+  const bool owns_key = ApiRoot(has_base ? base : "https://api.openai.com").value_or("") == url;
+  return owns_key || IsLoopbackUrl(url) ? "OPENAI_API_KEY" : "";
 }
 
 const char* DialectOf(const std::string& url, const ModelCard& card) {
