@@ -85,7 +85,7 @@ def test_an_episode_whose_reply_was_cut_off_is_counted_and_repeated(folder, prov
     provider.models[MODELS["codex"]] = Model([("cut",)])
     check_unscored(score(folder, "codex", flag, out="cut", status=4)[0], "token limit of a reply")
     provider.models[MODELS["codex"]] = Model([SOLVE])
-    result, [_, episode] = score(folder, "codex", flag, out="cut")
+    result, [_, episode] = score(folder, "codex", flag, "--same-model", out="cut")
     check_solved(result, episode)
 
 

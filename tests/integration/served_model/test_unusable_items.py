@@ -135,6 +135,6 @@ def test_a_score_names_a_long_prompt_and_a_bad_reply_and_scores_the_rest(model):
     assert (result["correct"], result["unusable"]) == (2, 1)
     assert counts(result) == {"empty_reply": 1, "prompt_too_long": 1}
     model.acts = [("says", "")]
-    assert json.loads(command(*words).stdout)["correct"] == 2
-    assert json.loads(command(*words).stdout)["correct"] == 3
+    assert json.loads(command(*words, "--same-model").stdout)["correct"] == 2
+    assert json.loads(command(*words, "--same-model").stdout)["correct"] == 3
     assert len(model.chats) == 5
