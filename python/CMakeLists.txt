@@ -17,7 +17,8 @@ set(ignored ${data_sets} ${importers} ${tests}/full ${tests}/test_optimize.py ${
 list(TRANSFORM ignored PREPEND --ignore=)
 # The package against real programs: gateway, coordinator, a worker with the simulated device.
 package_test(ClientAndAdapters integration 900 ${tests} ${ignored})
-package_test(OptimizeInItsDefaultMode integration 900 ${tests}/test_optimize.py)
+package_test(OptimizeInItsDefaultMode integration 900 ${tests}/test_optimize.py -k default_mode)
+package_test(OptimizeWithoutInductor full 900 ${tests}/test_optimize.py -k "not default_mode")
 set_tests_properties(Python.ClientAndAdapters Python.OptimizeInItsDefaultMode PROPERTIES COST 160)
 package_test(Importers full 900 ${importers})
 package_test(ImportsAModuleAndADefinition integration 900 ${tests}/test_importers.py

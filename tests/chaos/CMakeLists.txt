@@ -12,7 +12,7 @@ if(WARPSMITH_TORCH)
     LABELS chaos TIMEOUT 400 SKIP_RETURN_CODE 77)
   set(run ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/run --bin $<TARGET_FILE_DIR:warpsmith>)
   add_test(NAME Chaos.NothingIsLost COMMAND ${run} --faults 20 --checkpoint-steps 4)
-  set_tests_properties(Chaos.NothingIsLost PROPERTIES LABELS chaos TIMEOUT 400)
+  set_tests_properties(Chaos.NothingIsLost PROPERTIES LABELS "chaos,full" TIMEOUT 400)
   add_test(NAME Chaos.NothingIsLostInAHundredFaults COMMAND ${run} --faults 100 --minutes 10 --seed 2)
   set_tests_properties(Chaos.NothingIsLostInAHundredFaults PROPERTIES
     LABELS "chaos,full" TIMEOUT 2400 RUN_SERIAL TRUE)

@@ -19,6 +19,11 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
     COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/resume_test.py
             $<TARGET_FILE:warpsmith>)
   set_tests_properties(Compatibility.AnInterruptedRunGoesOn PROPERTIES
+    LABELS "integration,compatibility,full" TIMEOUT 900)
+  # The smoke tests resume the newest release's run, and `compatibility_test` opens every release's store.
+  add_test(NAME Compatibility.TheOldestInterruptedRunGoesOn
+    COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/resume_test.py $<TARGET_FILE:warpsmith> 0.1)
+  set_tests_properties(Compatibility.TheOldestInterruptedRunGoesOn PROPERTIES
     LABELS "integration,compatibility" TIMEOUT 900)
 
   # Every documented command, flag, JSON member, route, metric and Python signature still exists.
@@ -42,8 +47,9 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   add_test(NAME Compatibility.StoredKernelsRunUnderInductor COMMAND ${models} -k inductor)
   add_test(NAME Compatibility.ScoresResume
     COMMAND ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_score_folders.py)
-  add_test(NAME Compatibility.AgentRunsAndWorkspacesResume
-    COMMAND ${pytest} -rs ${CMAKE_CURRENT_SOURCE_DIR}/test_agent_folders.py)
+  set(agents ${pytest} -rs ${CMAKE_CURRENT_SOURCE_DIR}/test_agent_folders.py)
+  add_test(NAME Compatibility.AgentRunsAndWorkspacesResume COMMAND ${agents} -k "not (0.5 or 0.6 or 0.7)")
+  add_test(NAME Compatibility.OtherAgentRunsAndWorkspacesResume COMMAND ${agents} -k "0.5 or 0.6 or 0.7")
   # PostgreSQL databases resume, together with their object storage.
   set(databases ${pytest} ${CMAKE_CURRENT_SOURCE_DIR}/test_databases.py)
   add_test(NAME Compatibility.DatabasesAndObjectStorageResume
@@ -53,11 +59,11 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   set_tests_properties(Compatibility.ModelsAndOptimizedModulesStillWork
     Compatibility.StoredKernelsRunUnderInductor Compatibility.ScoresResume Compatibility.AgentRunsAndWorkspacesResume
     Compatibility.DatabasesAndObjectStorageResume Compatibility.OtherModelRunsResume
-    Compatibility.OtherDatabasesResume PROPERTIES
+    Compatibility.OtherDatabasesResume Compatibility.OtherAgentRunsAndWorkspacesResume PROPERTIES
     LABELS "integration,compatibility" TIMEOUT 600
     ENVIRONMENT "WARPSMITH_BINARIES=$<TARGET_FILE_DIR:warpsmith>;PYTHONPATH=${path}")
   set_tests_properties(Compatibility.StoredKernelsRunUnderInductor Compatibility.OtherModelRunsResume
-    Compatibility.OtherDatabasesResume PROPERTIES
+    Compatibility.OtherDatabasesResume Compatibility.OtherAgentRunsAndWorkspacesResume PROPERTIES
     LABELS "integration,compatibility,full")
 endif()
 

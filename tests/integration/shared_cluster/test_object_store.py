@@ -110,7 +110,7 @@ def test_an_outdated_disk_does_not_replace_a_newer_checkpoint(tmp_path):
         assert any((tmp_path / "learner/stale/run-1").glob("*.json"))
 
 
-def test_a_new_cluster_leaves_the_prefix_alone_and_a_restore_needs_only_that(server, tmp_path):
+def test_full_a_new_cluster_leaves_the_prefix_alone_and_a_restore_needs_only_that(server, tmp_path):
     url = "s3://kernels/restored"
     storage = f"object_store = '{url}'\n"
 

@@ -50,7 +50,7 @@ def test_the_stores_own_tests_pass(database):
     assert run_tests(database, "coordinator_store_test", "-" + ":".join(_FILE_TESTS)) > 30
 
 
-def test_every_releases_store_moves_across_whole(database):
+def test_full_every_releases_store_moves_across_whole(database):
     releases = list((STARTER.parents[1] / "tests/compatibility").glob("*/up-directory.tar.xz"))
     assert run_tests(database, "compatibility_test", "*KilledStore*") >= len(releases) > 0
 

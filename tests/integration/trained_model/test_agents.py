@@ -25,7 +25,7 @@ def check_trained_exactly(cluster, run, history):
     assert "correct" in {one["outcome"] for one in history["evaluations"]}
 
 
-def test_an_agents_calls_become_one_trajectory(cluster):
+def test_full_an_agents_calls_become_one_trajectory(cluster):
     run = cluster.submit(12, {"agent": "script"}, **SYNCHRONOUS)
     history = cluster.finish(run)
     check_trained_exactly(cluster, run, history)

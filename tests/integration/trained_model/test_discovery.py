@@ -14,7 +14,7 @@ def triple(x):
 """
 
 
-def test_discovery_continues_a_fine_tuned_adapter(cluster):
+def test_full_discovery_continues_a_fine_tuned_adapter(cluster):
     messages = [
         [{"role": "user", "content": f"x{number}"}, {"role": "assistant", "content": "y"}]
         for number in range(16)
