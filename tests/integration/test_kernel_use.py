@@ -162,6 +162,19 @@ def test_an_unverified_size_runs_the_reference_and_warns_once(folder, recwarn):
             warpsmith.load_kernel(champion)(x, z)
 
 
+def test_a_size_between_the_cases_is_compared_with_the_reference_once(folder, records):
+    record = json.loads((folder / "honest.json").read_text())
+    wrong = PLAN + KERNEL.format("y[i] = n == 1000 ? 0 : x[i] + (z[i] < 0 ? 0 : z[i]) + 1e-6f;")
+    kernel = warpsmith.load_kernel({**record["judged"], "evaluation": record, "candidate": wrong})
+    (x, z), zeros = torch.randn(2, 1000), torch.zeros(2, 1000)
+    assert not kernel(*zeros).any()  # Both results are zero, which proves nothing.
+    with pytest.warns(UserWarning, match=r"\[1000\], the kernel of own/larger differs"):
+        assert kernel(x, z).equal(x + z.relu())
+    assert kernel(z, x).equal(z + x.relu())
+    for _ in range(2):
+        assert not kernel(x[:999], z[:999]).equal((x + z.relu())[:999]), "the kernel itself runs"
+
+
 @pytest.mark.usefixtures("records")
 def test_a_kernel_has_the_tangents_and_batched_gradients_of_its_reference(folder):
     kernel, (x, z) = warpsmith.load_kernel(folder / "honest.json"), torch.randn(2, 64)

@@ -26,7 +26,7 @@ ARROWS: dict[str, Arrows] = {
         "graphs": ["_collector", "importer", "plans"],
         "recorder": ["_collector", "importer", "plans.solve", "pytorch_releases"],
         "direct": ["_collector", "importer", "plans.solve", "recorder", "pytorch_releases"],
-        "execution": ["importer.check", "installation", "plans"],
+        "execution": ["importer.check", "importer.weights", "installation", "plans"],
         "backend": ["execution", "graphs", "importer", "installation", "pytorch_releases"],
         "dropin": ["backend", "execution"],
         "compile_backend": ["backend", "optimizer"],

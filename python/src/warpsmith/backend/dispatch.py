@@ -10,7 +10,7 @@ from __future__ import annotations
 import functools
 import warnings
 import weakref
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 import torch
@@ -20,10 +20,9 @@ from warpsmith.backend.internals import inductor
 from warpsmith.backend.region import Region, digest
 from warpsmith.backend.store import Entry, by_preference, settings_of
 from warpsmith.execution.executor import Executor
+from warpsmith.execution.first_call import ComparedOnce, Function
 from warpsmith.execution.limits import are_within
 from warpsmith.execution.plan import plain_mode
-
-Function = Callable[[Sequence[Any]], list[Any]]
 
 _MAX_CACHED_SIZES = 1024
 _groups: dict[str, list[Entry]] = {}
@@ -95,7 +94,11 @@ class _Site:
             dims = entry.dims_for(slots)
             if dims is not None and builds(entry.executor, device):
                 prepared = entry.executor.prepare(entry.task_inputs(tensors), settings_of(dims))
-                return functools.partial(_run_kernel, entry, prepared, operations)
+                kernel = functools.partial(_run_kernel, entry, prepared, operations)
+                if entry.has_case(dims):
+                    return kernel
+                rules = entry.record["judged"]["task"]["outputs"]
+                return ComparedOnce(kernel, operations, rules, entry.executor.subject(tensors))
         return operations
 
 

@@ -138,6 +138,12 @@ class Entry:
             return None
         return dims
 
+    def has_case(self, dims: Mapping[str, int]) -> bool:
+        """Returns whether every evaluation of the kernel has run exactly these dimensions."""
+        task = self.record["judged"]["task"]
+        cases = task["host_cases" if self.device == "host" else "cuda_cases"]
+        return any(case["dims"] == dims and case["role"] != "holdout" for case in cases)
+
     def task_inputs(self, inputs: Sequence[Any]) -> Sequence[Any]:
         return inputs if self.inputs is None else [inputs[index] for index in self.inputs]
 

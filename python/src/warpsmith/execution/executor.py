@@ -10,6 +10,7 @@ from typing import Any
 import torch
 
 from warpsmith.execution import compiler_options
+from warpsmith.execution.first_call import ComparedOnce, Function
 from warpsmith.execution.host import HostKernels
 from warpsmith.execution.native_plan import direct_call
 from warpsmith.execution.plan import ALIGNMENT, CompiledKernels, ResolvedPlan, plain_mode
@@ -168,23 +169,38 @@ class Executor:
         if prepared is None:
             if len(self._prepared) >= _MAX_CACHED_PLANS:
                 self._prepared.clear()
-            prepared = self._fallback(tensors, settings) or self.prepare(tensors, settings)
+            prepared = self._checked(tensors, settings)
             self._prepared[key] = prepared
         return prepared
 
-    def _fallback(
-        self, tensors: Sequence[Any], settings: str
-    ) -> Callable[[Sequence[Any]], list[Any]] | None:
-        """Returns a function that runs the reference, or None if the kernel may run.
-
-        Raises ValueError if the reference cannot run either.
-        """
+    def _checked(self, tensors: Sequence[Any], settings: str) -> Function:
+        """Returns a function that runs the kernel where it may, and the reference elsewhere."""
         if self._verified is None:
-            return None
+            return self.prepare(tensors, settings)
         inputs, given = self._by_name(tensors, settings)
         numbers = self._with_scalars(bind_inputs(self._task, inputs, **given)[1])
-        if (difference := self._verified.difference(numbers)) is None:
-            return None
+        difference = self._verified.difference(numbers)
+        if difference is not None:
+            return self._fallback(settings, difference)
+        kernel = self.prepare(tensors, settings)
+        if self._verified.has_case(numbers):
+            return kernel
+        reference = functools.partial(self._plain_reference, settings=settings)
+        return ComparedOnce(kernel, reference, self._task["outputs"], self.subject(tensors))
+
+    def subject(self, tensors: Sequence[Any]) -> str:
+        """Names the kernel and a call's shapes."""
+        shapes = ", ".join(str(list(tensor.shape)) for tensor in tensors)
+        return f"at the shapes {shapes}, the kernel of {self._task['id']}"
+
+    def _plain_reference(self, tensors: Sequence[Any], settings: str) -> list[Any]:
+        with plain_mode(tensors[0].device):
+            results = self.reference(tensors, settings)
+        # Like a kernel's outputs, these must be contiguous and must not be views of inputs.
+        return [one.clone(memory_format=torch.contiguous_format) for one in results]
+
+    def _fallback(self, settings: str, difference: str) -> Function:
+        """Returns a function that runs the reference. Raises ValueError if there is none."""
         problem = f"the kernel of {self._task['id']} is not verified for this call: {difference}"
         remedy = "add the call as a case of the task, and evaluate the kernel again"
         if self._task.get("python_reference"):
@@ -192,15 +208,13 @@ class Executor:
 
         def run(tensors: Sequence[Any]) -> list[Any]:
             try:
-                with plain_mode(tensors[0].device):
-                    results = self.reference(tensors, settings)
+                results = self._plain_reference(tensors, settings)
             except torch.jit.Error as error:  # An assertion of the reference has failed.
                 raise ValueError(f"{problem}; the reference refuses it too, so {remedy}") from error
             if not self._has_warned:
                 self._has_warned = True
                 warnings.warn(f"{problem}; such calls run the task's reference", stacklevel=1)
-            # Like a kernel's outputs, these must be contiguous and must not be views of inputs.
-            return [one.clone(memory_format=torch.contiguous_format) for one in results]
+            return results
 
         return run
 

@@ -72,9 +72,16 @@ class VerifiedCalls:
         dims = {name: int(numbers[name]) for name in self._cases[0] if name in numbers}
         if found := self._scalar_difference(numbers) or self._recording_difference(dims):
             return found
-        if any(dims.items() <= case.items() for case in self._cases):
+        if self.has_case(dims):
             return None
         return next(filter(None, self._unlisted_differences(dims)), None)
+
+    def has_case(self, numbers: Mapping[str, Any]) -> bool:
+        """Returns whether a verified case has exactly these dimensions."""
+        return any(
+            all(numbers.get(name, size) == size for name, size in case.items())
+            for case in self._cases
+        )
 
     def _scalar_difference(self, numbers: Mapping[str, Any]) -> str | None:
         for scalar in self._task["scalars"]:

@@ -4,35 +4,22 @@ from __future__ import annotations
 
 import functools
 import operator
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 import torch
 
+from warpsmith.execution.first_call import agrees
 from warpsmith.execution.plan import float32_precision
-from warpsmith.importer.weights import close
 from warpsmith.optimizer import prospects, timing
 from warpsmith.optimizer.observation import distance
 from warpsmith.optimizer.options import Options
 from warpsmith.optimizer.target import Kernel, Target
 
-# The evaluator has applied the task's tolerance against fp64. Here both sides have rounding errors.
-_ELEMENT_TOLERANCES, _RMS_TOLERANCES = 10, 2
 # Where terms cancel, a kernel's error against fp64 may be this multiple of PyTorch's.
 _ERROR_FACTOR = 8
-# An index or a quantized value may differ where two floats tie.
-_MAX_INEXACT_SHARE = 0.02
 _TIMING_LIMIT_S = 0.5
 _NAN_STRIDE = 1009  # A prime moves the NaNs through the columns.
-
-
-def _agrees(want: Any, got: Any, rule: Mapping[str, Any]) -> bool:
-    if rule.get("compare", "value") != "value":
-        different = ~torch.isclose(want.double(), got.double(), 0, 0, equal_nan=True)
-        return bool(different.sum() <= _MAX_INEXACT_SHARE * want.numel())
-    size = float(want.double()[want.isfinite()].norm())
-    is_near = distance(got, want) <= _RMS_TOLERANCES * rule["rtol"] * size
-    return is_near and close(want, got, _ELEMENT_TOLERANCES * rule["rtol"])
 
 
 def _is_as_accurate(want: Any, got: Any, exact: Any) -> bool:
@@ -83,7 +70,7 @@ def _rejection(target: Target, kernel: Kernel, device: Any) -> str:
                 outputs = run()
             except (RuntimeError, OSError, ImportError) as error:
                 return f"it does not run in this process: {str(error).strip().splitlines()[0]}"
-        agreeing = list(map(_agrees, expected, outputs, kernel.task.outputs))
+        agreeing = list(map(agrees, expected, outputs, kernel.task.outputs))
         if not all(agreeing):
             accurate = map(_is_as_accurate, expected, outputs, kernel.task.exact_outputs(sample))
             if not all(map(operator.or_, agreeing, accurate)):
