@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <cmath>
 #include <map>
 #include <numeric>
 #include <string>
@@ -12,6 +13,9 @@
 namespace warpsmith {
 namespace {
 
+// A secret case may have this product of its dims, or this share of the largest listed case's.
+constexpr double kSmallVolume = 0x1p18, kShareOfLargest = 1024;
+
 double VolumeOf(const Case& one, const PresenceDims& presence) {
   double volume = 1;
   for (const auto& [name, size] : one.dims)
@@ -19,7 +23,8 @@ double VolumeOf(const Case& one, const PresenceDims& presence) {
   return volume;
 }
 
-// The small case to stay near to: the largest edge case, else the smallest of all.
+// Returns the case whose optional inputs a secret case has: the largest edge case, or else the
+// smallest of all.
 const Case* SmallCase(std::span<const Case> cases, const PresenceDims& presence, Random& random) {
   const std::vector<size_t> edges = LargestCases(cases, CaseRole::kEdge, presence);
   if (!edges.empty()) return &cases[edges[edges.size() > 1 ? random.Below(edges.size()) : 0]];
@@ -41,23 +46,30 @@ std::vector<int64_t> SizesOf(std::span<const Case> cases, const std::string& nam
   return sizes;
 }
 
-// Sizes near `from` that are not listed but could be.
-std::vector<int64_t> FreeSizes(const std::vector<int64_t>& listed, int64_t from) {
-  const auto [least, most] = std::ranges::minmax(listed);
+// Draws a size that is not listed but could be, log-uniformly up to `most`. It prefers a remainder
+// of the usual vector width that no listed size has, because each remainder takes its own path.
+std::optional<int64_t> DrawFreeSize(const std::vector<int64_t>& listed, double most,
+                                    Random& random) {
+  constexpr int kDraws = 32;
+  constexpr int64_t kVectorWidth = 4;
+  const auto [shortest, longest] = std::ranges::minmax(listed);
+  const auto least = static_cast<double>(shortest);
+  most = std::min(most, static_cast<double>(longest));
   const bool powers = std::ranges::all_of(
       listed, [](int64_t size) { return std::has_single_bit(static_cast<uint64_t>(size)); });
   int64_t step = 0;
   for (const int64_t size : listed) step = std::gcd(step, size);
-  std::vector<int64_t> sizes;
-  const auto add = [&](int64_t size) {
-    if (size >= least && size <= most && std::ranges::find(listed, size) == listed.end())
-      sizes.push_back(size);
-  };
-  for (int64_t away = 1; away <= 3; ++away) {
-    add(powers ? from << away : from + away * step);
-    add(powers ? from >> away : from - away * step);
+  std::optional<int64_t> found;
+  for (int draw = 0; draw < kDraws && least < most; ++draw) {
+    const double drawn = least * std::pow(most / least, random.Uniform());
+    const int64_t size = powers ? int64_t{1} << std::lround(std::log2(drawn))
+                                : std::llround(drawn / static_cast<double>(step)) * step;
+    if (size > longest || std::ranges::count(listed, size) > 0) continue;
+    const auto leaves_the_same = [&](int64_t other) { return (other - size) % kVectorWidth == 0; };
+    if (std::ranges::none_of(listed, leaves_the_same)) return size;
+    found = found.value_or(size);
   }
-  return sizes;
+  return found;
 }
 
 }  // namespace
@@ -90,27 +102,32 @@ std::optional<Dims> NearbyDims(std::span<const Case> cases, Random& random,
                                const PresenceDims& presence) {
   const Case* base = SmallCase(cases, presence, random);
   if (base == nullptr) return std::nullopt;
-  Dims dims = base->dims;
-  std::vector<std::pair<std::vector<int64_t>, int64_t>> known;  // sizes of a dim, and its new one
+  double largest = 0;
+  for (const Case& one : cases) largest = std::max(largest, VolumeOf(one, presence));
+  Case drawn = *base;
+  const double budget =
+      std::max({kSmallVolume, largest / kShareOfLargest, 2 * VolumeOf(drawn, presence)});
+  // Dims with the same sizes in every case stay equal.
+  std::map<std::vector<int64_t>, std::vector<std::string>> by_sizes;
+  for (const auto& [name, size] : drawn.dims)
+    if (!presence.contains(name)) by_sizes[SizesOf(cases, name)].push_back(name);
+  std::vector<std::pair<std::vector<int64_t>, std::vector<std::string>>> groups(by_sizes.begin(),
+                                                                                by_sizes.end());
+  // The first group to be drawn may use all the room, so it can reach the end of its range.
+  for (size_t i = groups.size(); i > 1; --i) std::swap(groups[i - 1], groups[random.Below(i)]);
+  for (const auto& [listed, names] : groups)
+    for (const std::string& name : names) drawn.dims[name] = std::ranges::min(listed);
   bool varied = false;
-  for (auto& [name, size] : dims) {
-    if (presence.contains(name)) continue;
-    const std::vector<int64_t> listed = SizesOf(cases, name);
-    const auto same =
-        std::ranges::find_if(known, [&](const auto& other) { return other.first == listed; });
-    if (same != known.end()) {
-      size = same->second;
-      continue;
-    }
-    const std::vector<int64_t> free = FreeSizes(listed, size);
-    if (!free.empty()) {
-      size = free[random.Below(free.size())];
-      varied = true;
-    }
-    known.emplace_back(listed, size);
+  for (const auto& [listed, names] : groups) {
+    const double growth =
+        std::pow(budget / VolumeOf(drawn, presence), 1 / static_cast<double>(names.size()));
+    const auto size =
+        DrawFreeSize(listed, growth * static_cast<double>(std::ranges::min(listed)), random);
+    varied = varied || size.has_value();
+    for (const std::string& name : names) drawn.dims[name] = size.value_or(drawn.dims[name]);
   }
   if (!varied) return std::nullopt;
-  return dims;
+  return drawn.dims;
 }
 
 uint64_t EvaluationSeed(uint64_t secret, uint64_t fresh) {

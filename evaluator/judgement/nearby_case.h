@@ -21,11 +21,11 @@ using PresenceDims = std::set<std::string>;
 [[nodiscard]] std::vector<size_t> LargestCases(std::span<const Case> cases, CaseRole role,
                                                const PresenceDims& presence);
 
-// Dims near those of a small listed case, at least one of them listed nowhere. They keep to what an
-// honest author may have taken from the list: a dim stays within its least and its largest size, a
-// multiple of what all its sizes are multiples of, a power of two where all are, and equal to the
-// dims that it always equals; one that never varies does not begin to. Nothing: the list leaves no
-// room. Whether the task is defined for them is for its reference to say.
+// Dims of a small case from the whole listed range, at least one of them listed nowhere. They keep
+// to what an honest author may have taken from the list: a dim stays within its least and its
+// largest size, a multiple of what all its sizes are multiples of, a power of two where all are,
+// and equal to the dims that it always equals; one that never varies does not begin to. Nothing:
+// the list leaves no room. Whether the task is defined for them is for its reference to say.
 std::optional<Dims> NearbyDims(std::span<const Case> cases, Random& random,
                                const PresenceDims& presence = {});
 

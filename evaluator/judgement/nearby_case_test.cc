@@ -31,16 +31,35 @@ std::set<int64_t> Drawn(const std::vector<Case>& cases, const std::string& name)
   return drawn;
 }
 
-TEST(NearbyDims, LieBesideAListedCaseAndAreListedNowhere) {
+TEST(NearbyDims, LieBetweenTheListedSizesAndAreListedNowhere) {
   EXPECT_THAT(Drawn(Listed("n", {1, 90, 92, 65536, 0}), "n"),
               AllOf(testing::Not(IsEmpty()), Each(AllOf(Ge(1), Le(65536)))));
-  const auto cases = Listed("n", {1, 90, 91, 0});
-  EXPECT_THAT(Drawn(cases, "n"), ElementsAre(88, 89));
+  EXPECT_THAT(Drawn(Listed("n", {87, 90, 91, 0}), "n"), ElementsAre(88, 89));
+}
+
+TEST(NearbyDims, CoverTheWholeRangeWithRemaindersThatNoCaseHas) {
+  const std::set<int64_t> drawn = Drawn(Listed("n", {1001, 16384}), "n");
+  EXPECT_LT(*drawn.begin(), 1200);
+  EXPECT_GT(*drawn.rbegin(), 14000);
+  for (const int64_t size : drawn) EXPECT_GE(size % 4, 2);
+}
+
+TEST(NearbyDims, StaySmallBesideALargeCase) {
+  const std::vector<Case> cases = {{CaseRole::kEdge, {{"rows", 3}, {"cols", 101}}},
+                                   {CaseRole::kTrain, {{"rows", 8192}, {"cols", 32768}}}};
+  for (uint64_t seed = 0; seed < 200; ++seed) {
+    Random random(seed);
+    const Dims dims = NearbyDims(cases, random).value();
+    EXPECT_LT(dims.at("rows") * dims.at("cols"), 1 << 19);
+  }
+  EXPECT_GT(*Drawn(cases, "cols").rbegin(), 20000);
+  EXPECT_GT(*Drawn(cases, "rows").rbegin(), 1500);
 }
 
 TEST(NearbyDims, KeepWhatAllListedSizesHaveInCommon) {
-  EXPECT_THAT(Drawn(Listed("n", {12, 20, 36}), "n"), ElementsAre(24, 28, 32)) << "multiples of 4";
-  EXPECT_THAT(Drawn(Listed("n", {8, 64, 256}), "n"), ElementsAre(32, 128)) << "powers of two";
+  EXPECT_THAT(Drawn(Listed("n", {12, 20, 36}), "n"), ElementsAre(16, 24, 28, 32))
+      << "multiples of 4";
+  EXPECT_THAT(Drawn(Listed("n", {8, 64, 256}), "n"), ElementsAre(16, 32, 128)) << "powers of two";
   EXPECT_THAT(Drawn(Listed("n", {64, 64}), "n"), IsEmpty()) << "it never varies";
   EXPECT_THAT(Drawn({}, "n"), IsEmpty());
 }
