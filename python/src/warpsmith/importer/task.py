@@ -64,7 +64,10 @@ class Finder:
         if key not in self.known:
             try:
                 seen = self.see(sizes)
-                self.known[key] = seen if fit.like(self.published.tree, seen.tree, self.reals) else None
+                # A traced convolution has an empty result where its window does not fit, and a real one fails.
+                is_defined = 0 not in seen.sizes_between or 0 in self.published.sizes_between
+                is_alike = is_defined and fit.like(self.published.tree, seen.tree, self.reals)
+                self.known[key] = seen if is_alike else None
                 self.saw_reals |= bool(self.known[key]) and not fit.like(self.published.tree, seen.tree)
             except Unusable:
                 self.known[key] = None
