@@ -194,8 +194,7 @@ class Lowering {
       Require(axis == "x" || axis == "y" || axis == "z", "a grid has no such axis");
       return {(name == "tt.get_program_id" ? program_ : grid_)[axis[0] - 'x']};
     }
-    // A program's operations run in order here, and an assumption is only a hint.
-    if (name == "gpu.barrier" || name == "llvm.intr.assume") return {};
+    if (name == "gpu.barrier") return {};  // A program's operations run in order here.
     code_.makes_pointers |= name == "tt.int_to_ptr";
     if (auto result = LowerArithmetic(builder_, operation, operands)) return {*result};
     if (auto results = LowerTensorOperation(builder_, operation, operands)) return *results;

@@ -151,12 +151,11 @@ std::string MessageOf(const Operation& operation) {
   return Printable(Unescape(operation.First(Token::Kind::kString)), kMaxMessageBytes);
 }
 
-void LowerAssert(Builder& builder, Bytecode& code, const Operation& operation,
-                 const Tensors& operands) {
+void LowerAssert(Builder& builder, Bytecode& code, std::string message, const Tensors& operands) {
   RequireOperands(operands, 1, 1);
   builder.PerElement({.opcode = Opcode::kAssert, .immediate = std::ssize(code.assertions)},
                      Element::kI1, {MaskOrTrue(builder, operands, 0)}, false);
-  code.assertions.push_back(MessageOf(operation));
+  code.assertions.push_back(std::move(message));
 }
 
 void LowerPrint(Builder& builder, Bytecode& code, const Operation& operation,
@@ -237,7 +236,9 @@ std::optional<Tensors> LowerEffect(Builder& builder, Bytecode& code, const Opera
   if (name == "tt.store")
     LowerStore(builder, operands);
   else if (name == "tt.assert")
-    LowerAssert(builder, code, operation, operands);
+    LowerAssert(builder, code, MessageOf(operation), operands);
+  else if (name == "llvm.intr.assume")  // A GPU's compiler relies on the condition.
+    LowerAssert(builder, code, "the condition of tl.assume is false", operands);
   else if (name == "tt.print")
     LowerPrint(builder, code, operation, operands);
   else
