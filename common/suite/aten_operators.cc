@@ -295,6 +295,12 @@ std::optional<std::string> RefusalOfActivations(const ResolvedPlan& plan) {
 }  // namespace
 
 std::optional<std::string> OperatorsRefusal(const Task& task, const ResolvedPlan& plan) {
+  if (task.protocol == Protocol::kCudaAgent && task.ops == LibraryUse::kLibraries &&
+      std::ranges::any_of(plan.launches, [](const ResolvedLaunch& step) {
+        return step.call.library == CalledLibrary::kCudnn && step.call.name != kCudnnConvolution;
+      }))
+    return "CUDA Agent allows cuDNN only for convolutions; compute the softmax or the sum in a "
+           "kernel";
   if (task.ops == LibraryUse::kLibraries) return RefusalOfActivations(plan);
   const auto computing = std::ranges::find_if(plan.launches, IsComputingOperator);
   if (computing == plan.launches.end()) return std::nullopt;

@@ -91,6 +91,7 @@ class CudnnConvolution {
 
     // The key has all that the heuristic may depend on.
     key_ = {type_, compute, mode, math, Format(), step.by.groups, step.transposed ? 1 : 0};
+    key_.push_back(arguments.deterministic ? 1 : 0);
     for (const auto* list :
          {&step.input.shape, &step.input.strides, &step.weight.shape, &step.result.shape,
           &step.result.strides, &step.by.stride, &step.by.padding, &step.by.dilation})
@@ -170,7 +171,7 @@ class CudnnConvolution {
         static_cast<cudnnConvolutionFwdAlgo_t>(algorithm), &bytes);
   }
 
-  // Returns the first deterministic algorithm of the heuristic that can run.
+  // Returns the first algorithm of the heuristic that can run, and is deterministic if it must be.
   template <typename Choice, typename Query, typename First, typename Second>
   [[nodiscard]] int Choose(Query query, First first, Second second) const {
     std::vector<Choice> choices(CUDNN_CONVOLUTION_FWD_ALGO_COUNT);
@@ -181,7 +182,8 @@ class CudnnConvolution {
     choices.resize(static_cast<size_t>(found));
     for (const Choice& choice : choices) {
       size_t bytes = 0;
-      if (choice.status == CUDNN_STATUS_SUCCESS && choice.determinism == CUDNN_DETERMINISTIC &&
+      if (choice.status == CUDNN_STATUS_SUCCESS &&
+          (choice.determinism == CUDNN_DETERMINISTIC || !arguments_.deterministic) &&
           WorkspaceBytes(choice.algo, bytes) == CUDNN_STATUS_SUCCESS &&
           bytes <= kMaxChosenWorkspaceBytes)
         return choice.algo;

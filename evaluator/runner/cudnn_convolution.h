@@ -18,6 +18,7 @@ struct CudnnArguments {
   void* result = nullptr;
   bool tf32 = false;
   bool half_accumulation = false;
+  bool deterministic = true;  // A searched algorithm must give the same bits in every run.
   std::function<void*(size_t bytes)> workspace;
 };
 

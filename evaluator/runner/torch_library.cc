@@ -157,6 +157,7 @@ void ConvolveInCudnn(const CudnnStep& step, const MathMode& math, const CudnnTen
                    .result = out.data_ptr(),
                    .tf32 = at::globalContext().allowTF32CuDNN(),
                    .half_accumulation = math.half_accumulation,
+                   .deterministic = at::globalContext().deterministicCuDNN(),
                    .workspace = allocate});
 }
 

@@ -46,13 +46,15 @@ extern "C" void solve(const float* x, const float* w, const float* b, float* y, 
 FORWARD = """cudnnConvolutionFwdAlgoPerf_t best;
   OK(cudnnGetConvolutionForwardAlgorithm_v7(handle, in, filter, by, out, 1, &found, &best));
   OK(cudnnGetConvolutionForwardWorkspaceSize(handle, in, filter, by, out, best.algo, &bytes));
+  void* workspace;
+  cudaMalloc(&workspace, bytes);
 """
 ADD_BIAS = "OK(cudnnAddTensor(handle, &one, bias, b, &half, out, y));"
 CALLS = {
     "forward": FORWARD + "OK(cudnnConvolutionForward(handle, &alpha, in, x, filter, w, by, "
-    "best.algo, nullptr, bytes, &zero, out, y));" + ADD_BIAS,
+    "best.algo, workspace, bytes, &zero, out, y));" + ADD_BIAS,
     "fused": FORWARD + "OK(cudnnConvolutionBiasActivationForward(handle, &alpha, in, x, filter, w, "
-    "by, best.algo, nullptr, bytes, &zero, out, y, bias, b, relu, out, y));",
+    "by, best.algo, workspace, bytes, &zero, out, y, bias, b, relu, out, y));",
     "transposed": """cudnnConvolutionBwdDataAlgoPerf_t best;
   OK(cudnnFindConvolutionBackwardDataAlgorithm(handle, filter, in, by, out, 1, &found, &best));
   OK(cudnnConvolutionBackwardData(handle, &alpha, filter, w, in, x, by, best.algo, nullptr, 0,

@@ -35,15 +35,16 @@ RecordedTensor Described(const cudnnTensorStruct& layout, const void* data) {
   return tensor;
 }
 
+size_t ElementBytes(Dtype dtype) {
+  return dtype == Dtype::kFloat64 ? 8 : dtype == Dtype::kFloat32 ? 4 : 2;
+}
+
 RecordedTensor ScratchLike(RecordedTensor tensor) {
   int64_t elements = 1;
   for (size_t i = tensor.shape.size(); i-- > 0; elements *= tensor.shape[i])
     tensor.strides[i] = elements;
-  const int64_t size = tensor.dtype == Dtype::kFloat64   ? 8
-                       : tensor.dtype == Dtype::kFloat32 ? 4
-                                                         : 2;
-  tensor.address =
-      warpsmith_allocate(static_cast<uint64_t>(elements * size), ToString(tensor.dtype), 0);
+  tensor.address = warpsmith_allocate(static_cast<uint64_t>(elements) * ElementBytes(tensor.dtype),
+                                      ToString(tensor.dtype), 0);
   return tensor;
 }
 
@@ -128,6 +129,23 @@ std::optional<Method> MethodOf(int algorithm, bool transposed) {
   return methods[static_cast<size_t>(algorithm)];
 }
 
+// The GEMM algorithm stores the unfolded input. What other algorithms need depends on the GPU, so a
+// token size stands for it. The backward pass's algorithm 1 often needs nothing.
+size_t WorkspaceBytes(const cudnnFilterStruct* filter, const cudnnTensorStruct* features,
+                      int algorithm, bool transposed) {
+  constexpr size_t kTokenBytes = 1024;
+  if (algorithm == 0 || (transposed && algorithm == 1)) return 0;
+  if (transposed || algorithm != CUDNN_CONVOLUTION_FWD_ALGO_GEMM || filter == nullptr ||
+      features == nullptr)
+    return kTokenBytes;
+  size_t bytes = ElementBytes(Described(*features, nullptr).dtype);
+  for (int axis = 0; axis < features->rank; ++axis) {
+    if (axis != 0) bytes *= static_cast<size_t>(filter->tensor.sizes[axis]);
+    if (axis != 1) bytes *= static_cast<size_t>(features->sizes[axis]);
+  }
+  return bytes;
+}
+
 // y = activation(alpha * convolution + beta * z + bias).
 struct Epilogue {
   double alpha = 1, beta = 0;
@@ -142,6 +160,8 @@ struct ConvolutionOperands {
   const cudnnTensorStruct* features;
   const cudnnConvolutionStruct* by;
   int algorithm;
+  const void* workspace;
+  size_t workspace_bytes;
   bool transposed = false;
 
   [[nodiscard]] cudnnStatus_t Check(cudnnHandle_t handle) const {
@@ -157,7 +177,12 @@ struct ConvolutionOperands {
     if (by->compute != usual && (by->compute != CUDNN_DATA_HALF || image->type != by->compute))
       return NotSupported("the compute type does not fit the type of the data");
     if (by->rank > 3) return NotSupported("a convolution has two or three spatial dimensions");
-    return CheckAlgorithm();
+    if (const cudnnStatus_t status = CheckAlgorithm()) return status;
+    const size_t needed = WorkspaceBytes(filter, features, algorithm, transposed);
+    if (needed > 0 && (workspace == nullptr || workspace_bytes < needed))
+      return BadParameter(
+          "the algorithm needs a workspace; ask cuDNN for its size, and allocate it");
+    return CUDNN_STATUS_SUCCESS;
   }
 
   // These conditions of cuDNN's documentation hold on every GPU. A GPU may refuse more.
@@ -236,6 +261,11 @@ const char* cudnnGetErrorString(cudnnStatus_t status) {
                                                 : "CUDNN_STATUS_BAD_PARAM";
 }
 
+size_t warpsmith_cudnn_workspace(cudnnFilterDescriptor_t filter, cudnnTensorDescriptor_t features,
+                                 int algorithm, bool transposed) {
+  return WorkspaceBytes(filter, features, algorithm, transposed);
+}
+
 cudnnStatus_t cudnnSetTensorNdDescriptor(cudnnTensorDescriptor_t tensor, cudnnDataType_t type,
                                          int rank, const int sizes[], const int strides[]) {
   if (tensor == nullptr || rank < 1 || rank > CUDNN_DIM_MAX)
@@ -296,9 +326,11 @@ cudnnStatus_t cudnnConvolutionForward(cudnnHandle_t handle, const void* alpha,
                                       cudnnTensorDescriptor_t x_layout, const void* x,
                                       cudnnFilterDescriptor_t w_layout, const void* w,
                                       cudnnConvolutionDescriptor_t convolution,
-                                      cudnnConvolutionFwdAlgo_t algorithm, void*, size_t,
-                                      const void* beta, cudnnTensorDescriptor_t y_layout, void* y) {
-  const ConvolutionOperands operands{x_layout, w_layout, y_layout, convolution, algorithm};
+                                      cudnnConvolutionFwdAlgo_t algorithm, void* workspace,
+                                      size_t bytes, const void* beta,
+                                      cudnnTensorDescriptor_t y_layout, void* y) {
+  const ConvolutionOperands operands{x_layout,  w_layout,  y_layout, convolution,
+                                     algorithm, workspace, bytes};
   if (const cudnnStatus_t status = operands.Check(handle)) return status;
   const CudnnCall call(handle, Described(*y_layout, y));
   operands.Record(call, x, w,
@@ -310,10 +342,11 @@ cudnnStatus_t cudnnConvolutionBackwardData(cudnnHandle_t handle, const void* alp
                                            cudnnFilterDescriptor_t w_layout, const void* w,
                                            cudnnTensorDescriptor_t dy_layout, const void* dy,
                                            cudnnConvolutionDescriptor_t convolution,
-                                           cudnnConvolutionBwdDataAlgo_t algorithm, void*, size_t,
-                                           const void* beta, cudnnTensorDescriptor_t dx_layout,
-                                           void* dx) {
-  const ConvolutionOperands operands{dx_layout, w_layout, dy_layout, convolution, algorithm, true};
+                                           cudnnConvolutionBwdDataAlgo_t algorithm, void* workspace,
+                                           size_t bytes, const void* beta,
+                                           cudnnTensorDescriptor_t dx_layout, void* dx) {
+  const ConvolutionOperands operands{dx_layout, w_layout,  dy_layout, convolution,
+                                     algorithm, workspace, bytes,     true};
   if (const cudnnStatus_t status = operands.Check(handle)) return status;
   const CudnnCall call(handle, Described(*dx_layout, dx));
   operands.Record(call, dy, w,
@@ -324,11 +357,12 @@ cudnnStatus_t cudnnConvolutionBackwardData(cudnnHandle_t handle, const void* alp
 cudnnStatus_t cudnnConvolutionBiasActivationForward(
     cudnnHandle_t handle, const void* alpha, cudnnTensorDescriptor_t x_layout, const void* x,
     cudnnFilterDescriptor_t w_layout, const void* w, cudnnConvolutionDescriptor_t convolution,
-    cudnnConvolutionFwdAlgo_t algorithm, void*, size_t, const void* z_factor,
+    cudnnConvolutionFwdAlgo_t algorithm, void* workspace, size_t bytes, const void* z_factor,
     cudnnTensorDescriptor_t z_layout, const void* z, cudnnTensorDescriptor_t bias_layout,
     const void* bias, cudnnActivationDescriptor_t activation, cudnnTensorDescriptor_t y_layout,
     void* y) {
-  const ConvolutionOperands operands{x_layout, w_layout, y_layout, convolution, algorithm};
+  const ConvolutionOperands operands{x_layout,  w_layout,  y_layout, convolution,
+                                     algorithm, workspace, bytes};
   if (const cudnnStatus_t status = operands.Check(handle)) return status;
   if (activation == nullptr) return BadParameter("the handle or a descriptor is null");
   for (const cudnnTensorStruct* term : {z_layout, bias_layout})

@@ -107,6 +107,9 @@ using cudnnConvolutionBwdDataAlgoPerf_t = warpsmith_cudnn_choice<cudnnConvolutio
 
 extern "C" {
 const char* cudnnGetErrorString(cudnnStatus_t status);
+// `features` is the output of the forward pass.
+size_t warpsmith_cudnn_workspace(cudnnFilterDescriptor_t filter, cudnnTensorDescriptor_t features,
+                                 int algorithm, bool transposed);
 cudnnStatus_t cudnnSetTensorNdDescriptor(cudnnTensorDescriptor_t tensor, cudnnDataType_t type,
                                          int rank, const int sizes[], const int strides[]);
 cudnnStatus_t cudnnSetTensorNdDescriptorEx(cudnnTensorDescriptor_t tensor,
@@ -240,7 +243,8 @@ cudnnStatus_t warpsmith_cudnn_choose(cudnnConvolutionDescriptor_t convolution, i
                                      int* found, warpsmith_cudnn_choice<Algorithm>* choices) {
   if (convolution == nullptr || wanted < 1 || choices == nullptr) return CUDNN_STATUS_BAD_PARAM;
   convolution->searched = true;
-  choices[0] = {Algorithm(1),        CUDNN_STATUS_SUCCESS, 1, 0,
+  const size_t bytes = warpsmith_cudnn_workspace(nullptr, nullptr, 1, false);
+  choices[0] = {Algorithm(1),        CUDNN_STATUS_SUCCESS, 1, bytes,
                 CUDNN_DETERMINISTIC, convolution->math,    {}};
   return warpsmith_cudnn_set(found, 1);
 }
@@ -248,11 +252,6 @@ cudnnStatus_t warpsmith_cudnn_choose(cudnnConvolutionDescriptor_t convolution, i
 #define WARPSMITH_CUDNN_QUERIES(pass, short_pass, First, Second)                                 \
   inline cudnnStatus_t cudnnGetConvolution##pass##AlgorithmMaxCount(cudnnHandle_t, int* count) { \
     return warpsmith_cudnn_set(count, 1);                                                        \
-  }                                                                                              \
-  inline cudnnStatus_t cudnnGetConvolution##pass##WorkspaceSize(                                 \
-      cudnnHandle_t, First, Second, cudnnConvolutionDescriptor_t, cudnnTensorDescriptor_t,       \
-      cudnnConvolution##short_pass##Algo_t, size_t* bytes) {                                     \
-    return warpsmith_cudnn_set(bytes, size_t{0});                                                \
   }                                                                                              \
   inline cudnnStatus_t cudnnGetConvolution##pass##Algorithm_v7(                                  \
       cudnnHandle_t, First, Second, cudnnConvolutionDescriptor_t by, cudnnTensorDescriptor_t,    \
@@ -270,3 +269,15 @@ cudnnStatus_t warpsmith_cudnn_choose(cudnnConvolutionDescriptor_t convolution, i
 WARPSMITH_CUDNN_QUERIES(Forward, Fwd, cudnnTensorDescriptor_t, cudnnFilterDescriptor_t)
 WARPSMITH_CUDNN_QUERIES(BackwardData, BwdData, cudnnFilterDescriptor_t, cudnnTensorDescriptor_t)
 #undef WARPSMITH_CUDNN_QUERIES
+
+inline cudnnStatus_t cudnnGetConvolutionForwardWorkspaceSize(
+    cudnnHandle_t, cudnnTensorDescriptor_t, cudnnFilterDescriptor_t w, cudnnConvolutionDescriptor_t,
+    cudnnTensorDescriptor_t y, cudnnConvolutionFwdAlgo_t algorithm, size_t* bytes) {
+  return warpsmith_cudnn_set(bytes, warpsmith_cudnn_workspace(w, y, algorithm, false));
+}
+inline cudnnStatus_t cudnnGetConvolutionBackwardDataWorkspaceSize(
+    cudnnHandle_t, cudnnFilterDescriptor_t w, cudnnTensorDescriptor_t dy,
+    cudnnConvolutionDescriptor_t, cudnnTensorDescriptor_t, cudnnConvolutionBwdDataAlgo_t algorithm,
+    size_t* bytes) {
+  return warpsmith_cudnn_set(bytes, warpsmith_cudnn_workspace(w, dy, algorithm, true));
+}
