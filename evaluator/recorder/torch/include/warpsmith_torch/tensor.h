@@ -72,7 +72,10 @@ class Tensor {
   const void* const_data_ptr() const { return data_ptr(); }
   template <typename T>
   T* data_ptr() const {
-    return static_cast<T*>(CheckedPointer(CppTypeToScalarType<std::remove_const_t<T>>::value, -1));
+    if constexpr (std::is_const_v<T>)
+      return libtorch_has_no_data_ptr_for<T>();
+    else
+      return Elements<T>(-1);
   }
   template <typename T>
   T* data() const {
@@ -84,7 +87,7 @@ class Tensor {
   }
   template <typename T>
   const T* const_data_ptr() const {
-    return data_ptr<T>();
+    return Elements<T>(-1);
   }
 
   template <typename T, size_t kRank>
@@ -160,8 +163,11 @@ class Tensor {
   void* CheckedPointer(ScalarType type, int64_t rank) const;
   template <typename T>
   T* Elements(int64_t rank) const {
-    return static_cast<T*>(
-        CheckedPointer(CppTypeToScalarType<std::remove_const_t<T>>::value, rank));
+    using Scalar = CppTypeToScalarType<std::remove_const_t<T>>;
+    if constexpr (requires { Scalar::value; })
+      return static_cast<T*>(CheckedPointer(Scalar::value, rank));
+    else
+      return libtorch_has_no_data_ptr_for<T>();
   }
 
   warpsmith_torch::TensorReference facts_;

@@ -54,7 +54,11 @@ struct Float8_e4m3fn {
 enum class ScalarType : int8_t { WARPSMITH_DTYPES(WARPSMITH_ENUMERATOR) };
 
 template <typename T>
-struct CppTypeToScalarType;
+struct CppTypeToScalarType {};
+// libtorch's header declares data_ptr for every type, and its library defines it only for the types
+// of tensors. This function has no definition either, so the same calls fail to link.
+template <typename T>
+T* libtorch_has_no_data_ptr_for();
 namespace impl {
 template <ScalarType>
 struct ScalarTypeToCPPType;
