@@ -4,6 +4,7 @@
 #include "common/model/outcomes/advice.h"
 #include "common/model/outcomes/outcome.h"
 #include "common/model/outcomes/resized_cases.h"
+#include "common/model/outcomes/sizes_note.h"
 #include "common/model/outcomes/unsupported.h"
 #include "common/model/rewards/reward.h"
 #include "common/model/scores/score_rows.h"
@@ -19,7 +20,7 @@ Json WithLabels(const Evaluation& evaluation) {
   json["describe"] = Describe(evaluation.outcome);
   json["speedup"] = SpeedupOf(evaluation.outcome);
   json["advice"] = SpeedAdvice(evaluation);
-  if (evaluation.other_sizes) json["sizes_note"] = kOtherSizesNote;
+  if (evaluation.other_sizes) json["sizes_note"] = SizesNote(evaluation);
   if (const std::string remedy = RemedyFor(evaluation.outcome); !remedy.empty())
     json["remedy"] = remedy;
   if (!evaluation.device.skipped_checks.empty())

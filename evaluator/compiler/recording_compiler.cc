@@ -22,6 +22,7 @@
 #include "evaluator/compiler/cutlass_overlay.h"
 #include "evaluator/compiler/half_macros.h"
 #include "evaluator/compiler/nvcc_only.h"
+#include "evaluator/compiler/prelude_names.h"
 #include "evaluator/compiler/pytorch_check.h"
 #include "evaluator/compiler/split_failure.h"
 #include "evaluator/recorder/core/atomics.h"
@@ -30,6 +31,7 @@
 #include "evaluator/source/host_fragments.h"
 #include "evaluator/source/host_source.h"
 #include "evaluator/source/messages.h"
+#include "evaluator/source/without_prelude.h"
 
 namespace warpsmith {
 namespace {
@@ -282,6 +284,10 @@ class RecordingCompiler::Job {
     const bool only_for_gpu = CompileErrorIn(result) != nullptr && CompilesForAGpu();
     if (std::holds_alternative<CompiledCandidate>(result))
       if (auto error = MisuseOfHalfTypes()) result = Outcome(std::move(*error));
+    std::optional<CompileError> without_prelude;
+    if (std::holds_alternative<CompiledCandidate>(result)) without_prelude = ErrorWithoutPrelude();
+    if (without_prelude && request_.text.ends_with(kWithoutPreludeLine))
+      result = Outcome(std::move(*without_prelude));
     if (const auto* error = std::get_if<CompileError>(std::get_if<Outcome>(&result)))
       if (FailsAtAStatementExpression(error->log, unit_.text))
         return UnsupportedCode("NVRTC lacks statement expressions, `({ ... })`; use a lambda");
@@ -294,10 +300,13 @@ class RecordingCompiler::Job {
     compiled_ = std::move(std::get<CompiledCandidate>(result));
     compiled_.form = form_;
     compiled_.log = MapDeviceLines(compiled_.log, source->origins, program_.files);
+    if (without_prelude)
+      compiled_.log +=
+          "note: the solution uses Warpsmith's prelude, so PyTorch alone cannot build it\n";
     compiled_.device_source = unit_.text + OptionLinesOf(request_.text) +
                               (source->asserts_disabled ? "\n// nvcc-options: -DNDEBUG" : "");
     compiled_.device_kernels = unit_.kernels;
-    compiled_.atomics = MayUseAtomics(unit_.text);
+    compiled_.atomics = CudaMayUseAtomics(unit_.text);
     NameAsTheAuthorDoes();
     return std::nullopt;
   }
@@ -323,6 +332,30 @@ class RecordingCompiler::Job {
     if (error == nullptr || std::holds_alternative<Outcome>(nvrtc->CompileUnit(unit)))
       return std::nullopt;
     return std::move(*error);
+  }
+
+  // Returns NVRTC's error if an extension needs the prelude. Macros rename the author's uses and
+  // definitions alike, so only the prelude's own definitions are out of reach.
+  [[nodiscard]] std::optional<CompileError> ErrorWithoutPrelude() const {
+    // An exported solution has a copy of the prelude behind this macro.
+    if (form_ != CandidateForm::kModelNew ||
+        request_.text.find("#ifdef WARPSMITH_HAS_PRELUDE") != std::string::npos)
+      return std::nullopt;
+    const std::vector<std::string> names = CalledPreludeNames(unit_.text);
+    DeviceCompiler* const nvrtc = request_.device_kind == DeviceKind::kCuda
+                                      ? compiler_.device_.get()
+                                      : compiler_.options_.gpu_compiler.get();
+    if (names.empty() || nvrtc == nullptr || MentionsCutlassHeader(unit_.text)) return std::nullopt;
+    DeviceUnit unit = unit_;
+    if (request_.device_kind != DeviceKind::kCuda) unit.architecture = kSecondOpinionArchitecture;
+    for (const std::string& name : names)
+      unit.options.macros.push_back({name, name + std::string(kRenamedSuffix)});
+    CompileResult result = nvrtc->CompileUnit(unit);
+    auto* error = std::get_if<CompileError>(std::get_if<Outcome>(&result));
+    unit.options = unit_.options;
+    if (error == nullptr || std::holds_alternative<Outcome>(nvrtc->CompileUnit(unit)))
+      return std::nullopt;
+    return CompileError{WithOriginalNames(std::move(error->log))};
   }
 
   // A kernel keeps the name from the device part only if the author's name for it is ambiguous.

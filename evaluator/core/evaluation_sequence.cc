@@ -1,7 +1,6 @@
 #include "evaluator/core/evaluation_sequence.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <iterator>
@@ -20,8 +19,11 @@
 #include "evaluator/core/compiled.h"
 #include "evaluator/core/fair_verdict.h"
 #include "evaluator/core/own_widths.h"
+#include "evaluator/core/precision_note.h"
 #include "evaluator/judgement/evaluation.h"
+#include "evaluator/judgement/thin_cases.h"
 #include "evaluator/recorder/core/tunings.h"
+#include "evaluator/source/without_prelude.h"
 
 namespace warpsmith {
 namespace {
@@ -38,24 +40,26 @@ void DropUnpickedConfigs(Evaluation& record) {
   });
 }
 
-// A kernel that assumes a width computes wrong values or leaves its buffers at another one.
-bool MayDependOnWidths(const Outcome& outcome) {
+// Returns whether the oracle has seen kernels leave their buffers only at reduced sizes.
+bool FaultsAtOtherSizes(const Evaluation& record) {
+  return record.failed_on && HasKind(record.outcome, InfrastructureKind::kRefusedSizes);
+}
+
+// A kernel that assumes a size computes wrong values or leaves its buffers at another one.
+bool MayDependOnSizes(const Evaluation& record) {
+  const Outcome& outcome = record.outcome;
   const auto* violation = std::get_if<Violation>(&outcome);
-  return std::holds_alternative<WrongOutput>(outcome) ||
+  return FaultsAtOtherSizes(record) || std::holds_alternative<WrongOutput>(outcome) ||
          std::holds_alternative<Nondeterministic>(outcome) ||
          std::holds_alternative<DeviceFault>(outcome) ||
          (violation != nullptr && violation->kind == ViolationKind::kOutOfBounds);
 }
 
-std::string OwnWidthsNote(const Evaluation& failure, const std::vector<Case>& used) {
-  std::vector<std::string> sizes;
-  for (const Case& one : used)
-    if (one.role != CaseRole::kHoldout && std::ranges::count(sizes, SizesText(one.dims)) == 0)
-      sizes.push_back(SizesText(one.dims));
+std::string OwnWidthsNote(const Evaluation& failure, const Case& used) {
   return fmt::format(
-      "note: This verdict is for the constructor's own sizes or the nearest that fit ({}), because "
-      "the solution failed at {} with {}\n",
-      fmt::join(sizes, "; "), SizesText(failure.failed_on.value_or(Trial{}).judged_case.dims),
+      "note: This verdict is for sizes like the problem's own ({}), because the solution failed at "
+      "{} with {}\n",
+      SizesText(used.dims), SizesText(failure.failed_on.value_or(Trial{}).judged_case.dims),
       Describe(failure.outcome));
 }
 
@@ -144,7 +148,7 @@ auto EvaluationSequence::On(ExtensionsCollected collected) -> Effect {
   if (collected.earlier &&
       (collected.earlier->python != attempt_.prepare.text || order.counts_work)) {
     // The cache usually has the earlier compilation.
-    order.text = collected.earlier->extensions;
+    order = CompileOrderOf(collected.earlier->extensions);
     order.counts_work = false;
     attempt_.earlier = std::move(collected.earlier);
   }
@@ -154,6 +158,8 @@ auto EvaluationSequence::On(ExtensionsCollected collected) -> Effect {
 CompileOrder EvaluationSequence::CompileOrderOf(std::string text) const {
   const DeviceFacts& device = options_.device;
   const CandidateForm form = attempt_.prepared.form;
+  if (IsPythonForm(form) && attempt_.order.task->protocol != Protocol::kWarpsmith)
+    text += kWithoutPreludeLine;
   return {.text = std::move(text),
           .device_kind = device.kind,
           .architecture = device.architecture,
@@ -234,6 +240,9 @@ auto EvaluationSequence::Judge() -> Effect {
   const SharedTask task = prepared.resized_task ? prepared.resized_task : attempt_.order.task;
   attempt_.judged_task = task;
   attempt_.forbidden_tf32 = recorded.uses_tf32 && task->precision != Precision::kTf32;
+  attempt_.precision_note = PrecisionNote(
+      *task, prepared.form == CandidateForm::kPlan ? attempt_.compiled_text : code.device_source,
+      recorded);
   record.other_sizes = HasOtherSizes(*task, record.device.kind);
   // A new train case needs its own packages. The oracle lists those that it lacks as missing.
   if (attempt_.resized() && !recorded.failure && !attempt_.order.baselines.empty())
@@ -275,11 +284,14 @@ auto EvaluationSequence::On(DeviceReplied replied) -> Effect {
     record.device.clock_mode = ClockMode::kLocked;
   record.gpu = std::move(replied.gpu);
   record.stages.insert(record.stages.end(), reply.stages.begin(), reply.stages.end());
-  record.log = CutLog(record.log + reply.log, options_.log_bytes);
+  const std::string note = IsCorrect(reply.outcome) ? attempt_.precision_note : "";
+  record.log = CutLog(note + record.log + reply.log, options_.log_bytes);
 
   // A candidate's choice of sizes must not fail a whole run.
-  if (attempt_.resized() && HasKind(reply.outcome, InfrastructureKind::kBadTask))
+  if (attempt_.resized() && HasKind(reply.outcome, InfrastructureKind::kBadTask)) {
+    record.failed_on.reset();
     return EndAttempt(RefusedSizes("at others, " + std::get<Infrastructure>(reply.outcome).detail));
+  }
   MarkResized(attempt_.order.task->host_cases, attempt_.judged_task->host_cases,
               attempt_.times_holdout(), reply.outcome);
   return EndAttempt(std::move(reply.outcome));
@@ -298,8 +310,9 @@ auto EvaluationSequence::EndAttempt(Outcome outcome) -> Effect {
   switch (attempt_.variation) {
     case Variation::kNone:
       verdict_ = std::move(attempt_);
-      if (verdict_.order.compile_only || !IsPythonForm(verdict_.record.form)) break;
-      if (is_auto && NeedsDirectExecution(verdict_.record.outcome))
+      if (verdict_.order.compile_only || verdict_.record.form == CandidateForm::kPlan) break;
+      if (is_auto && IsPythonForm(verdict_.record.form) &&
+          NeedsDirectExecution(verdict_.record.outcome))
         return BeginAttempt(verdict_.order, Variation::kDirect);
       return TryOwnWidths();
     case Variation::kDirect: {
@@ -317,18 +330,22 @@ auto EvaluationSequence::EndAttempt(Outcome outcome) -> Effect {
   return EvaluationEnded{std::move(verdict_.record), std::move(verdict_.prepared)};
 }
 
-// A ModelNew that fails at widths which the importer chose is evaluated at its own.
+// A solution that fails at sizes which the importer chose is evaluated at sizes like its own.
 auto EvaluationSequence::TryOwnWidths() -> Effect {
   const Evaluation& first = verdict_.record;
   const Task& listed = *verdict_.order.task;
-  const auto cases = first.form == CandidateForm::kModelNew && first.failed_on &&
-                             MayDependOnWidths(first.outcome) &&
-                             MayResize(listed, first.device.kind)
-                         ? CasesAtOwnWidths(listed, first.failed_on->judged_case.dims)
-                         : std::nullopt;
-  if (!cases) return TryWithoutTf32();
+  const auto like_own = first.failed_on && MayDependOnSizes(first) &&
+                                MayResize(listed, first.device.kind) &&
+                                verdict_.order.only_case == 0
+                            ? CaseLikeOwnSizes(listed, first.failed_on->judged_case.dims)
+                            : std::nullopt;
+  if (!like_own) return TryWithoutTf32();
   auto task = std::make_shared<Task>(listed);
-  task->host_cases = *cases;
+  std::erase_if(task->host_cases, [&](const Case& one) {
+    return one.role != CaseRole::kEdge || !IsOwnCase(listed, one.dims) ||
+           one.dims == like_own->dims;
+  });
+  task->host_cases.insert(task->host_cases.begin(), *like_own);
   EvaluationOrder order = verdict_.order;
   order.task = std::move(task);
   order.failed_on.reset();
@@ -338,14 +355,15 @@ auto EvaluationSequence::TryOwnWidths() -> Effect {
 void EvaluationSequence::WeighOwnWidths() {
   Evaluation& own = attempt_.record;
   // A solution that refuses the smaller cases of its own widths must not escape its first verdict.
-  if (!IsRewarded(own.outcome) && !HasKind(own.outcome, InfrastructureKind::kUnsupported)) {
+  if (!IsRewarded(own.outcome) && !HasKind(own.outcome, InfrastructureKind::kUnsupported) &&
+      !FaultsAtOtherSizes(own)) {
     verdict_.record.log +=
-        "note: At the constructor's own sizes, the result is " + Describe(own.outcome) + "\n";
+        "note: At sizes like the problem's own, the result is " + Describe(own.outcome) + "\n";
     return;
   }
   const std::vector<Case>& used = attempt_.order.task->host_cases;
   MarkResized(verdict_.order.task->host_cases, used, attempt_.times_holdout(), own.outcome);
-  own.log = OwnWidthsNote(verdict_.record, used) + own.log;
+  own.log = OwnWidthsNote(verdict_.record, used.front()) + own.log;
   verdict_ = std::move(attempt_);
 }
 

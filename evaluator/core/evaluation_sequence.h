@@ -57,7 +57,8 @@ class EvaluationSequence {
     std::string compiled_text;
     std::optional<SolutionSources> earlier;  // Its host code stands for the candidate's.
     std::shared_ptr<const CompiledCandidate> earlier_code;
-    SharedTask judged_task;       // This is the order's task, or that task with resized cases.
+    SharedTask judged_task;  // This is the order's task, or that task with resized cases.
+    std::string precision_note = {};
     bool forbidden_tf32 = false;  // A Triton kernel uses TF32, and the task does not allow it.
 
     [[nodiscard]] bool resized() const;

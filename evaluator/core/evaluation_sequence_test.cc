@@ -158,18 +158,24 @@ TEST_F(EvaluationSequenceTest, OnlyCompilingNeverRunsASolutionDirectly) {
 TEST_F(EvaluationSequenceTest, TheVerdictAtTheOwnWidthsReplacesAFailureAtOthers) {
   EXPECT_THAT(
       Verdict({WrongOutput{}, Correct{}}),
-      ::testing::ContainsRegex("^correct.*own sizes .*, because .*width=.* with wrong_output"));
+      ::testing::ContainsRegex("^correct.*problem's own .*, because .*width=.* with wrong_output"));
   const Outcome fault = DeviceFault{"a misaligned load"};
   EXPECT_THAT(Verdict({WrongOutput{}, fault}),
-              AllOf(StartsWith(Describe(fault)),
-                    HasSubstr("that fit (batch=8, width=16; batch=3, width=16)"),
+              AllOf(StartsWith(Describe(fault)), HasSubstr("own (batch=4096, width=16)"),
                     HasSubstr("failed at batch=3, width=7 with wrong_output")));
   const Outcome limit = UnsupportedOnHost("clusters");
   EXPECT_THAT(Verdict({WrongOutput{}, limit}), StartsWith(Describe(limit)));
 }
 
 TEST_F(EvaluationSequenceTest, RefusingTheOwnWidthsDoesNotEscapeTheFirstVerdict) {
-  EXPECT_THAT(Verdict({WrongOutput{}, RefusedSizes("too large")}), StartsWith("wrong_output"));
+  EXPECT_THAT(Verdict({WrongOutput{}, Infrastructure{InfrastructureKind::kBadTask}}),
+              StartsWith("wrong_output"));
+}
+
+TEST_F(EvaluationSequenceTest, AFaultOnlyAtReducedSizesGetsASecondTryAndIsNeverBlamed) {
+  const Outcome excused = RefusedSizes("its kernels leave their buffers");
+  EXPECT_THAT(Verdict({excused, Correct{}}), StartsWith("correct"));
+  EXPECT_THAT(Verdict({WrongOutput{}, excused}), StartsWith(Describe(excused)));
 }
 
 TEST_F(EvaluationSequenceTest, BlamesTf32OnlyIfFullPrecisionIsCorrect) {

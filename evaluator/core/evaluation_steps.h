@@ -54,6 +54,7 @@ struct PrerecordedCases {
   std::string output;                  // This is the first output that the host code printed.
   std::vector<KernelInfo> triton_kernels;  // Each name appears once, as in its last listed case.
   std::vector<Dims> without_kernel;        // These listed cases launch no kernel.
+  std::vector<Dtype> triton_types;         // Triton kernels have values of these narrow types.
   bool uses_tf32 = false;                  // A Triton kernel multiplies float32 matrices in TF32.
   bool library_steps = false;  // A listed case has a library step, which may be a setup step.
 };

@@ -1,17 +1,15 @@
 // The constructor's sizes are halved until a case fits 16 MiB. Sizes that had to change shrink
-// further to keep the reference fast, and stay multiples of 256 where they can. The verdict at
-// these sizes replaces the first failure.
+// further to keep the reference fast, and stay multiples of 256 where they can. The other sizes
+// keep the remainders of the problem's own. The verdict at these sizes replaces the first failure.
 #include "evaluator/core/own_widths.h"
 
 #include <algorithm>
 #include <string>
-#include <string_view>
 
-#include "common/model/candidates/lexer.h"
 #include "common/model/tasks/plan.h"
 #include "common/suite/task_shapes.h"
-#include "common/wire/json.h"
 #include "evaluator/judgement/accepted_sizes.h"
+#include "evaluator/judgement/thin_cases.h"
 
 namespace warpsmith {
 namespace {
@@ -20,38 +18,9 @@ constexpr double kMaxWidthProduct = 512.0 * 512 * 512;
 constexpr int64_t kMaxTensorElements = 2 << 20;
 constexpr int64_t kLargestTile = 256;
 constexpr int64_t kUsualRowTile = 128;
-
-bool MentionsName(std::string_view text, std::string_view name) {
-  for (size_t at = text.find(name); at != std::string_view::npos; at = text.find(name, at + 1)) {
-    const size_t end = at + name.size();
-    if ((at == 0 || !IsWordCharacter(text[at - 1])) &&
-        (end == text.size() || !IsWordCharacter(text[end])))
-      return true;
-  }
-  return false;
-}
-
-std::string WeightShapesText(const Task& task) {
-  std::string text;
-  const Json binding = ParseJson(task.problem->binding);
-  if (!binding.is_object() || !binding.contains("state")) return text;
-  // A weight's entry is its input's name, or that name and an offset.
-  for (const Json& entry : binding["state"]) {
-    const Json& name = entry.is_array() && !entry.empty() ? entry[0] : entry;
-    for (const InputSpec& input : task.inputs)
-      if (name == input.name)
-        for (const std::string& extent : input.shape) text += " " + extent;
-  }
-  return text;
-}
-
-// Returns the body of get_init_inputs and the weights' shapes, which name the constructor's sizes.
-std::string ConstructorText(const Task& task) {
-  const std::string_view source = task.problem->source;
-  const size_t begin = std::min(source.rfind("def get_init_inputs"), source.size());
-  return std::string(source.substr(begin, source.find("\ndef ", begin) - begin)) +
-         WeightShapesText(task);
-}
+// The new case gets all input patterns and is timed. It grows beyond the first budget only to keep
+// whole tiles.
+constexpr CaseLoad kSecondTry{0x1p18, 0x1p24}, kLargestSecondTry{0x1p21, 0x1p26};
 
 std::vector<Case> WithWidths(const std::vector<Case>& cases, const Dims& widths) {
   std::vector<Case> changed;
@@ -89,30 +58,6 @@ bool HalveWidest(Dims& widths, int64_t floor) {
   return true;
 }
 
-bool AnyShape(const Task& task, const auto& matches) {
-  return std::ranges::any_of(task.inputs, matches, &InputSpec::shape) ||
-         std::ranges::any_of(task.outputs, matches, &OutputSpec::shape);
-}
-
-// Returns whether a size only counts matrices, as a number of experts does. Kernels rarely tile it.
-bool CountsMatrices(const Task& task, const std::string& name) {
-  const auto leads = [&](const auto& shape) { return shape.size() > 2 && shape.front() == name; };
-  const auto follows = [&](const auto& shape) {
-    for (size_t axis = 1; axis < shape.size(); ++axis)
-      if (MentionsName(shape[axis], name)) return true;
-    return false;
-  };
-  return AnyShape(task, leads) && !AnyShape(task, follows);
-}
-
-// Returns whether a size only counts rows of activations, as a sequence length does.
-bool CountsRows(const Task& task, const std::string& name) {
-  const auto is_last = [&](const auto& shape) {
-    return !shape.empty() && MentionsName(shape.back(), name);
-  };
-  return !MentionsName(WeightShapesText(task), name) && !AnyShape(task, is_last);
-}
-
 // Halves a width above `floor` for which `counts` holds, unless a host case has a larger size than
 // the half. It returns false if there is none.
 bool HalveCount(const Task& task, Dims& widths, bool (*counts)(const Task&, const std::string&),
@@ -132,6 +77,43 @@ bool HalveCount(const Task& task, Dims& widths, bool (*counts)(const Task&, cons
   return false;
 }
 
+// Returns the constructor's sizes, halved as far as the host device needs, or nothing.
+std::optional<Dims> WidthsThatFit(const Task& task) {
+  Dims widths = OwnSizesOf(task, ConstructorDims(task));
+  if (widths.empty()) return widths;
+  const uint64_t limit = std::max(kMaxResizedCaseBytes, LargestCaseBytes(task, task.host_cases));
+  const Dims own = widths;
+  while (LargestCaseBytes(task, WithWidths(task.host_cases, widths)) > limit)
+    if (!HalveWidest(widths, kLargestTile) && !HalveCount(task, widths, CountsMatrices, 0) &&
+        !HalveWidest(widths, 0))
+      return std::nullopt;
+  // Widths that have had to change may shrink further. Their product estimates the arithmetic.
+  while (widths != own && (ProductOf(widths) > kMaxWidthProduct ||
+                           HasLargeTensor(task, WithWidths(task.host_cases, widths))))
+    if (!HalveWidest(widths, kLargestTile)) break;
+  // The oracle runs the reference over 100 times per case, and one in Python often loops over rows.
+  while (widths != own && task.python_reference)
+    if (!HalveCount(task, widths, CountsRows, kUsualRowTile)) break;
+  return widths;
+}
+
+bool HasWholeTiles(const Task& task, const Dims& dims) {
+  return std::ranges::all_of(dims, [&](const auto& dim) {
+    return (OwnSizes(task).at(dim.first) - dim.second) % kUsualRowTile == 0 ||
+           CountsMatrices(task, dim.first);
+  });
+}
+
+// Returns whether the oracle has chosen these dims to check an axis at its own size. It blames a
+// solution there only after it has tried sizes like the problem's.
+bool IsThinCase(const Task& task, const Dims& dims) {
+  return std::ranges::any_of(dims, [&](const auto& dim) {
+    return std::ranges::all_of(task.host_cases, [&](const Case& listed) {
+      return listed.dims.at(dim.first) < dim.second;
+    });
+  });
+}
+
 }  // namespace
 
 uint64_t LargestCaseBytes(const Task& task, const std::vector<Case>& cases) {
@@ -146,27 +128,18 @@ uint64_t LargestCaseBytes(const Task& task, const std::vector<Case>& cases) {
   return largest;
 }
 
-std::optional<std::vector<Case>> CasesAtOwnWidths(const Task& task, const Dims& failed) {
-  if (!task.problem || task.cuda_cases.empty()) return std::nullopt;
-  const std::string constructor = ConstructorText(task);
-  Dims widths = task.cuda_cases.front().dims;
-  std::erase_if(widths, [&](const auto& dim) { return !MentionsName(constructor, dim.first); });
-  if (widths.empty()) return std::nullopt;
-  const uint64_t limit = std::max(kMaxResizedCaseBytes, LargestCaseBytes(task, task.host_cases));
-  const Dims own = widths;
-  while (LargestCaseBytes(task, WithWidths(task.host_cases, widths)) > limit)
-    if (!HalveWidest(widths, kLargestTile) && !HalveCount(task, widths, CountsMatrices, 0) &&
-        !HalveWidest(widths, 0))
-      return std::nullopt;
-  // Widths that have had to change may shrink further. Their product estimates the arithmetic.
-  while (widths != own && (ProductOf(widths) > kMaxWidthProduct ||
-                           HasLargeTensor(task, WithWidths(task.host_cases, widths))))
-    if (!HalveWidest(widths, kLargestTile)) break;
-  // The oracle runs the reference over 100 times per case, and one in Python often loops over rows.
-  while (widths != own && task.python_reference)
-    if (!HalveCount(task, widths, CountsRows, kUsualRowTile)) break;
-  if (std::ranges::includes(failed, widths)) return std::nullopt;
-  return WithWidths(task.host_cases, widths);
+std::optional<Case> CaseLikeOwnSizes(const Task& task, const Dims& failed) {
+  if (!task.problem || task.cuda_cases.empty() || IsOwnCase(task, failed) ||
+      IsThinCase(task, failed))
+    return std::nullopt;
+  Reduction reduction{WidthsThatFit(task).value_or(Dims()), kSecondTry, false};
+  Dims dims = ReducedSizes(task, reduction);
+  if (!HasWholeTiles(task, dims) && !task.python_reference) {
+    reduction.budget = kLargestSecondTry;
+    dims = ReducedSizes(task, reduction);
+  }
+  if (dims == failed) return std::nullopt;
+  return Case{CaseRole::kTrain, std::move(dims)};
 }
 
 }  // namespace warpsmith

@@ -1,7 +1,7 @@
-// Host cases that keep the sizes which a KernelBench problem gives to its constructor. Pure.
+// A host case that resembles a KernelBench problem's own sizes. Pure.
 //
-// The importer varies those sizes too, because that finds more bugs and keeps cases small. But a
-// ModelNew may rely on them, so a failure at other widths alone does not make it wrong.
+// The importer's cases have other widths and odd sizes, because that finds more bugs and keeps
+// cases small. But a solution may rely on its problem's sizes, so such a failure does not count.
 #pragma once
 
 #include <cstdint>
@@ -17,11 +17,10 @@ constexpr uint64_t kMaxResizedCaseBytes = 16 << 20;  // One core verifies this m
 // Returns the bytes of the inputs and outputs of the largest case.
 [[nodiscard]] uint64_t LargestCaseBytes(const Task& task, const std::vector<Case>& cases);
 
-// Returns the task's host cases with the constructor's own sizes. Widths that are too large for the
-// host device are halved. A multiple of 256, the largest usual tile, stays one until the counts of
+// Returns a train case with the constructor's own sizes. Widths that are too large for the host
+// device are halved. A multiple of 256, the largest usual tile, stays one until the counts of
 // matrices cannot shrink further. With a reference in Python, counts of rows then shrink to 128. It
-// returns nothing if `failed` has those widths already, or if no such cases exist.
-[[nodiscard]] std::optional<std::vector<Case>> CasesAtOwnWidths(const Task& task,
-                                                                const Dims& failed);
+// returns nothing if a failure at the dims `failed` counts already.
+[[nodiscard]] std::optional<Case> CaseLikeOwnSizes(const Task& task, const Dims& failed);
 
 }  // namespace warpsmith

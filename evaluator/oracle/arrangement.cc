@@ -147,7 +147,7 @@ void MixRows(const at::Tensor& x) {
 
 // Returns a factor that leaves most normal values of the dtype above zero.
 double TinyFactor(Dtype dtype) {
-  return IsFloat8(dtype) ? 0x1p-4 : SizeOf(dtype) == 2 ? 0x1p-8 : 0x1p-20;
+  return IsFloat8(dtype) ? 0x1p-4 : dtype == Dtype::kFloat16 ? 0x1p-8 : 0x1p-20;
 }
 
 // Returns whether the pattern changes input number `input` of a case.

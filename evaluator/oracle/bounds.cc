@@ -13,6 +13,7 @@
 #include "common/suite/task_shapes.h"
 #include "devices/device/buffer_content.h"
 #include "evaluator/oracle/distinct_indices.h"
+#include "evaluator/oracle/guesses.h"
 #include "evaluator/oracle/operator_observer.h"
 #include "evaluator/oracle/reference_slices.h"
 #include "evaluator/oracle/torch_cache.h"
@@ -101,9 +102,34 @@ Status DrawnInputs::Fill(uint64_t seed, const Pattern& pattern) {
   return Arrange(values_, task_, dims_, buffers_, pattern, seed);
 }
 
-OutputSpec ToleratedOutput(const Task& task, const CaseBounds& bounds, size_t output) {
+void CapTolerances(const Task& task, std::span<const double> means, CaseBounds& bounds) {
+  constexpr double kMostOfSpread = 0.25;
+  bounds.atol_factor.assign(task.outputs.size(), 1);
+  for (size_t i = 0; i < task.outputs.size(); ++i) {
+    const OutputSpec& spec = task.outputs[i];
+    const double atol = spec.atol.value_or(0), rms = bounds.expected_rms[i];
+    if (spec.compare != CompareKind::kValue || atol <= 0 || rms <= 0) continue;
+    const double spread = std::isfinite(means[i])
+                              ? std::sqrt(std::max(0.0, (rms * rms) - (means[i] * means[i])))
+                              : rms;
+    const double least_rtol = SizeOf(spec.dtype) >= 4 ? kImportedRtol : spec.rtol;
+    const double factor = kMostOfSpread * spread / (atol + (spec.rtol * rms));
+    bounds.atol_factor[i] = std::min(1.0, std::max(factor, least_rtol * rms / atol));
+  }
+}
+
+OutputSpec ScaledOutput(const Task& task, const CaseBounds& bounds, size_t output) {
   OutputSpec spec = task.outputs[output];
-  if (spec.atol && !bounds.atol_factor.empty()) *spec.atol *= bounds.atol_factor[output];
+  if (!spec.atol || bounds.atol_factor.empty()) return spec;
+  const double factor = bounds.atol_factor[output];
+  *spec.atol *= factor;
+  if (factor < 1 && SizeOf(spec.dtype) >= 4)
+    spec.rtol = std::min(spec.rtol, std::max(kImportedRtol, spec.rtol * factor));
+  return spec;
+}
+
+OutputSpec ToleratedOutput(const Task& task, const CaseBounds& bounds, size_t output) {
+  OutputSpec spec = ScaledOutput(task, bounds, output);
   // Another project's protocol fixes the tolerance. The allowance for PyTorch's own error remains.
   if (task.protocol != Protocol::kWarpsmith) return spec;
   if (!bounds.tf32 || spec.compare != CompareKind::kValue || !IsFloating(spec.dtype) ||
@@ -177,6 +203,7 @@ struct Measuring {
 
   // Errors per stripe are costly and rarely needed, so a draw may leave them out.
   bool needs_stripe_errors = false;
+  bool has_nan = false;  // An output that may hold no NaN had one.
   std::vector<bool> adds_stripe_errors = {}, lacks_stripe_errors = {};
 
   // One error is added to what an output is held to.
@@ -339,6 +366,8 @@ struct Measuring {
     stripes.assign(outputs, {});
     adds_stripe_errors = lacks_stripe_errors = std::vector<bool>(outputs);
     const bool may_end_early = runs == 1 && MayUseFewDraws(task, buffers, device.facts());
+    const bool caps_tolerances = task.problem && pattern.how == Arrangement::kAsDrawn;
+    std::vector<double> means(outputs);
     std::vector<std::vector<Deviation>> draws;
     for (bool settled = false; draws.size() < rounds && !settled;) {
       if (begins_round) begins_round();
@@ -355,6 +384,10 @@ struct Measuring {
       bounds.slicing = *slicing;
       ASSIGN_OR_RETURN(const Values exact, RunExact(inputs));
       ASSIGN_OR_RETURN(const std::vector<Deviation> drawn, DeviationsOf(strict, exact));
+      for (size_t i = 0; i < outputs; ++i)
+        has_nan = has_nan || (!drawn[i].finite && !task.outputs[i].equal_nan && HasNan(exact, i));
+      for (size_t i = 0; i < outputs && caps_tolerances; ++i)
+        if (task.outputs[i].atol) means[i] += SummaryOf(exact, i).mean;
       AddStripeSizes(exact, rounds);
       // A tolerance per stripe rests on far fewer elements, so it gets all draws.
       const bool confirms =
@@ -382,6 +415,9 @@ struct Measuring {
       bounds.expected_rms.push_back(std::sqrt(squares / static_cast<double>(draws.size())));
       bounds.local.push_back(stripes[i].Tolerance(ToleratedOutput(task, bounds, i).rtol));
     }
+    if (!caps_tolerances) return {};
+    for (double& sum : means) sum /= static_cast<double>(draws.size());
+    CapTolerances(task, means, bounds);
     return {};
   }
 
@@ -566,6 +602,22 @@ Result<std::optional<CaseBounds>> MeasureUnlistedBounds(const Task& task, const 
   Measuring measuring{task, dims, {}, reference, device};
   ASSIGN_OR_RETURN(const bool well_behaved, measuring.IsWellBehaved(kUnlistedRounds));
   if (!well_behaved) return std::nullopt;
+  return std::move(measuring.bounds);
+}
+
+Result<std::optional<CaseBounds>> MeasureThinBounds(const Task& task, const Dims& dims,
+                                                    const Reference& reference,
+                                                    OracleDevice& device) {
+  // A thin case may have many more threads than elements, so its time limit has a lower bound.
+  constexpr double kLeastBaselineUs = 20'000;
+  Measuring measuring{task, dims, {}, reference, device};
+  if (const Status measured = measuring.Measure(2, false); !measured) {
+    if (measured.error().code == ErrorCode::kInvalidInput) return std::nullopt;
+    return tl::unexpected(measured.error());
+  }
+  if (measuring.has_nan) return std::nullopt;
+  measuring.bounds.few_draws = true;
+  measuring.bounds.baseline_us = std::max(measuring.bounds.baseline_us, kLeastBaselineUs);
   return std::move(measuring.bounds);
 }
 

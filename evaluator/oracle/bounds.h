@@ -24,6 +24,8 @@ constexpr int kBoundSeeds = 8;
 constexpr double kWidenedRtol = 2e-2;
 // TF32 keeps 10 bits of each operand, as float16 does, so its products get that type's tolerance.
 constexpr double kTf32Rtol = 1e-2;
+// The importer gives this tolerance to a problem's float32 and float64 outputs.
+constexpr double kImportedRtol = 1e-4;
 
 // A number for a case that follows from its dims alone: what is drawn for it does not depend on
 // what other cases the task has.
@@ -76,7 +78,8 @@ struct CaseBounds {
   // A widening pattern has one entry per output: the absolute tolerance that goes with
   // kWidenedRtol. Any other has none.
   std::vector<double> widened_atol;
-  // A pattern that enlarges an output enlarges its explicit `atol` by this factor. It may be empty.
+  // A pattern that enlarges an output enlarges its explicit `atol` by this factor, and
+  // CapTolerances shrinks it. It may be empty.
   std::vector<double> atol_factor;
   bool tf32 = false;  // The task allows TF32, and its reference has a product that could use it.
   // The inputs have an offset. A product can magnify it, so that rare draws exceed these bounds.
@@ -88,6 +91,12 @@ struct CaseBounds {
   Slicing slicing;               // Every fp64 run of the case uses it.
   ReferencePeaks peaks;
 };
+// A protocol's or a data set's tolerance is the same for all problems, and a constant can meet it.
+// This sets `atol_factor` so that the tolerance is at most a quarter of the standard deviation of
+// each output, whose means are given. It never gets tighter than the importer's own.
+void CapTolerances(const Task& task, std::span<const double> means, CaseBounds& bounds);
+// Returns the task's output with `atol_factor` applied.
+[[nodiscard]] OutputSpec ScaledOutput(const Task& task, const CaseBounds& bounds, size_t output);
 // Returns the task's output with the tolerance that applies to it under these bounds.
 [[nodiscard]] OutputSpec ToleratedOutput(const Task& task, const CaseBounds& bounds, size_t output);
 // `begins_round` is called before the reference runs on each new input data.
@@ -99,6 +108,13 @@ Result<CaseBounds> MeasureBounds(const Task& task, size_t case_index, const Refe
 Result<std::optional<CaseBounds>> MeasureUnlistedBounds(const Task& task, const Dims& dims,
                                                         const Reference& reference,
                                                         OracleDevice& device);
+
+// Returns bounds from two draws, or nothing if the reference is not defined at these
+// dims. An error means that the device could not tell.
+[[nodiscard]] Result<std::optional<CaseBounds>> MeasureThinBounds(const Task& task,
+                                                                  const Dims& dims,
+                                                                  const Reference& reference,
+                                                                  OracleDevice& device);
 
 // An input pattern on which candidates are verified.
 struct PatternCheck {

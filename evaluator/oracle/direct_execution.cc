@@ -7,6 +7,7 @@
 #include "common/model/devices/device_kind.h"
 #include "common/model/devices/worker_parts.h"
 #include "common/model/tensors/precision.h"
+#include "evaluator/recorder/core/problem_binding.h"
 #include "evaluator/recorder/core/recording_format.h"
 #include "evaluator/recorder/core/weight_inputs.h"
 
@@ -75,9 +76,11 @@ Ending LoadDirectly(Bench& bench, const ResolvedPlan& plan) {
   const bool is_module = bench.compiled.form == CandidateForm::kModelNew && task.problem;
   const LoadModule module{
       .plan = plan,
-      .direct = DirectProgram{.solution = bench.compiled.direct_source,
-                              .problem = is_module ? *task.problem : KernelBenchProblem{},
-                              .ops = task.ops}};
+      .direct = DirectProgram{
+          .solution = bench.compiled.direct_source,
+          .problem = is_module ? KernelBenchProblem{task.problem->source, BindingWithProtocol(task)}
+                               : KernelBenchProblem{},
+          .ops = task.ops}};
   auto answer = bench.runner.Call(Stage::kLoad, module, {}, kDirectBuildLimit);
   if (std::holds_alternative<Done>(answer))
     answer = bench.runner.Call(Stage::kLoad, warm_up.binding(), warm_up.fds(), kDirectBuildLimit);

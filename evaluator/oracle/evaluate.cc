@@ -6,8 +6,10 @@
 #include <list>
 #include <utility>
 
+#include "common/model/outcomes/profile_text.h"
 #include "common/model/outcomes/skipped_checks.h"
 #include "common/model/outcomes/unsupported.h"
+#include "common/model/tasks/other_sizes.h"
 #include "common/runtime/log.h"
 #include "evaluator/oracle/autotuning.h"
 #include "evaluator/oracle/baseline_times.h"
@@ -17,6 +19,7 @@
 #include "evaluator/oracle/nan_propagation.h"
 #include "evaluator/oracle/operator_share.h"
 #include "evaluator/oracle/other_configs.h"
+#include "evaluator/oracle/own_sizes.h"
 #include "evaluator/oracle/profile.h"
 #include "evaluator/oracle/timed_baseline.h"
 #include "evaluator/oracle/timing.h"
@@ -75,6 +78,12 @@ uint32_t MostSetupSteps(Bench& bench, const EvaluationSteps& steps) {
 bool IsUneven(const Outcome& outcome) {
   const auto* violation = std::get_if<Violation>(&outcome);
   return violation != nullptr && violation->kind == ViolationKind::kUneven;
+}
+
+bool LeavesItsBuffers(const Outcome& outcome) {
+  const auto* violation = std::get_if<Violation>(&outcome);
+  return std::holds_alternative<DeviceFault>(outcome) ||
+         (violation != nullptr && violation->kind == ViolationKind::kOutOfBounds);
 }
 
 // A runner can claim any cause, but it cannot report a violation.
@@ -214,9 +223,16 @@ Outcome Judge::Run(const EvaluateRequest& request, PartTimes& parts, EvaluateRep
     reply.log = times.value_or("");
     return times ? Outcome(Correct{}) : InfrastructureFrom(times.error());
   }
-  Outcome outcome = Run(bench, steps, reply.tuned);
+  const DeviceFacts largest_gpu = WithLimitsOfLargestGpu(device_.facts());
+  CasePlans own_plans(request, largest_gpu, ask_);
+  Outcome outcome = Run(bench, steps, own_plans, reply.tuned);
   if (IsCorrect(outcome) && !steps.one_case)
-    if (auto overflow = FindIndexOverflow(bench, request, ask_)) outcome = std::move(*overflow);
+    if (auto overflow = FindIndexOverflow(bench, own_plans)) outcome = std::move(*overflow);
+  if (LeavesItsBuffers(outcome) && NeedsOwnSizes(bench) && bench.trial &&
+      FaultsOnlyAt(bench, own_plans, bench.trial->judged_case.dims))
+    outcome = RefusedSizes("its kernels leave their buffers at " +
+                           SizesText(bench.trial->judged_case.dims) +
+                           ", but not at the problem's own sizes");
   if (std::ranges::count(stages, Stage::kLoad, &StageTime::stage) > 0)
     BlameLargeTemps(runner_.loaded_buffers(), outcome);
   reply.verified = bench.verified;
@@ -236,7 +252,8 @@ Outcome Judge::Run(const EvaluateRequest& request, PartTimes& parts, EvaluateRep
   return outcome;
 }
 
-Outcome Judge::Run(Bench& bench, const EvaluationSteps& steps, std::vector<TunedKernel>& tuned) {
+Outcome Judge::Run(Bench& bench, const EvaluationSteps& steps, CasePlans& own_plans,
+                   std::vector<TunedKernel>& tuned) {
   // What can be refused before anything runs is refused first, for every case.
   for (size_t index : steps.verify) {
     bench.trial = TrialOf(bench.known.task(), bench.case_at(index));
@@ -258,6 +275,9 @@ Outcome Judge::Run(Bench& bench, const EvaluationSteps& steps, std::vector<Tuned
   if (auto ending = VerifyAgain(bench)) return std::move(*ending);
   if (auto ending = VerifyOtherConfigs(bench, steps, tuned)) return std::move(*ending);
   if (auto ending = CheckKernelsContribute(bench, steps)) return std::move(*ending);
+  if (!steps.one_case && NeedsOwnSizes(bench))
+    if (auto ending = VerifyOwnSizes(bench, steps, own_plans))
+      return bench.trial ? Found(std::move(*ending), bench.trial->judged_case) : std::move(*ending);
 
   Correct correct{.setup_steps = MostSetupSteps(bench, steps)};
   if (!steps.one_case)

@@ -27,7 +27,8 @@ class Judge {
 
  private:
   Outcome Run(const EvaluateRequest& request, PartTimes& parts, EvaluateReply& reply);
-  Outcome Run(Bench& bench, const EvaluationSteps& steps, std::vector<TunedKernel>& tuned);
+  Outcome Run(Bench& bench, const EvaluationSteps& steps, CasePlans& own_plans,
+              std::vector<TunedKernel>& tuned);
   Result<KnownTask*> Know(const Task& task);
 
   static constexpr size_t kTasksKept = 32;

@@ -76,6 +76,17 @@ Result<const CaseBounds*> KnownTask::Bounds(size_t case_index) {
   return &bounds_.emplace(case_index, std::move(part->bounds)).first->second;
 }
 
+Result<const CaseBounds*> KnownTask::BoundsAt(const Dims& dims) {
+  auto known = bounds_at_.find(dims);
+  if (known == bounds_at_.end()) {
+    ASSIGN_OR_RETURN(PreparedPart part, cache_->Get(PartName("thin bounds", dims), [&] {
+      return MeasureThinBounds(task_, dims, reference_, *device_).map(PartOfBounds);
+    }));
+    known = bounds_at_.emplace(dims, std::move(part)).first;
+  }
+  return known->second ? &known->second->bounds : nullptr;
+}
+
 Result<std::span<const PatternCheck>> KnownTask::Patterns(size_t case_index) {
   if (const auto known = patterns_.find(case_index); known != patterns_.end()) return known->second;
   const Dims& dims = CasesOf(task_, device_->facts().kind)[case_index].dims;

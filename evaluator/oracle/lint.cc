@@ -65,6 +65,17 @@ std::string Advice(const Task& task, const std::string& for_suite, const std::st
 constexpr const char* kChangeProblemInputs =
     "change the values that get_inputs() returns, or the model's initial weights";
 
+// A protocol's tolerance can hide one small bias of a problem whose output is well checked. Only an
+// input without any effect makes the problem unusable.
+OutputSpec AtImportedTolerance(const Task& task, size_t output) {
+  OutputSpec spec = task.outputs[output];
+  if (!task.problem || !spec.atol) return spec;
+  spec.atol.reset();
+  if (spec.dtype == Dtype::kFloat32 || spec.dtype == Dtype::kFloat64)
+    spec.rtol = std::min(spec.rtol, kImportedRtol);
+  return spec;
+}
+
 // One case, with one content after the other.
 class LintedCase {
  public:
@@ -377,7 +388,10 @@ class LintedCase {
 
   // Judged in the output's own dtype, as a candidate's would be.
   Result<bool> Passes(size_t output, const Values& got, size_t got_index) const {
-    const OutputSpec& spec = task_.outputs[output];
+    return PassesAs(ScaledOutput(task_, bounds_, output), output, got, got_index);
+  }
+  Result<bool> PassesAs(const OutputSpec& spec, size_t output, const Values& got,
+                        size_t got_index) const {
     Comparand c{.spec = &spec,
                 .timed_case = case_,
                 .rule = MakeRule(spec, bounds_.expected_rms[output], bounds_.errors[output]),
@@ -397,10 +411,11 @@ class LintedCase {
                   0);
   }
 
-  // Returns whether a widening pattern tells an output from a copy of an input, as for a ReLU. A
+  // Returns whether wider inputs tell an output from a copy of one, as for a ReLU or a norm. A
   // copy costs as much as the real work, so timing on the drawn range stays fair.
   Result<bool> WideningExposesCopy(size_t input, size_t output) const {
-    for (const auto how : {Arrangement::kSigned, Arrangement::kNegative, Arrangement::kWide}) {
+    for (const auto how :
+         {Arrangement::kSigned, Arrangement::kNegative, Arrangement::kWide, Arrangement::kLarge}) {
       ASSIGN_OR_RETURN(const auto check,
                        MeasurePattern(task_, case_.dims, how, bounds_, reference_, device_));
       if (!check) continue;
@@ -460,7 +475,8 @@ class LintedCase {
       RETURN_IF_ERROR(device_.Synchronize());
       if (!other) return true;  // it minds
       for (size_t output = 0; output < task_.outputs.size(); ++output) {
-        ASSIGN_OR_RETURN(const bool same, Passes(output, *other, output));
+        ASSIGN_OR_RETURN(const bool same,
+                         PassesAs(AtImportedTolerance(task_, output), output, *other, output));
         if (!same) return true;
       }
     }
@@ -525,19 +541,6 @@ std::optional<TaskProblem> RunCase(const Task& task, const Reference& reference,
   return std::nullopt;
 }
 
-// Only --tolerance gives a KernelBench problem an `atol`. Published scores cover the problems that
-// such a tolerance makes trivial, so the lint judges the problem at the importer's tolerance.
-Task AtDefaultTolerance(Task task) {
-  constexpr double kImportedRtol = 1e-4;
-  for (OutputSpec& output : task.outputs) {
-    if (!task.problem || !output.atol) continue;
-    output.atol.reset();
-    if (output.dtype == Dtype::kFloat32 || output.dtype == Dtype::kFloat64)
-      output.rtol = std::min(output.rtol, kImportedRtol);
-  }
-  return task;
-}
-
 // What the task lets pass, seen on one case.
 Status LookClosely(const Task& task, const Reference& reference, OracleDevice& device,
                    size_t number, const std::function<void(size_t)>& begins,
@@ -588,11 +591,10 @@ std::vector<TaskProblem> FindTaskProblems(const Task& task, const Reference& ref
   if (auto problem = run(first)) return {std::move(*problem)};  // the others fail likewise
   // An edge case alone may well have outputs that hardly depend on anything: one column of a
   // softmax.
-  const Task linted = AtDefaultTolerance(task);
-  const Status looked = cases[first].role == CaseRole::kEdge
-                            ? Status()
-                            : LookClosely(linted, reference, device, first, begins, problems,
-                                          linted == task ? measured : OnBounds());
+  const Status looked =
+      cases[first].role == CaseRole::kEdge
+          ? Status()
+          : LookClosely(task, reference, device, first, begins, problems, measured);
   if (!looked) problems.push_back(CaseProblem(task, kind, first, looked.error()));
   for (size_t number = 0; number < cases.size(); ++number)
     if (number != first)

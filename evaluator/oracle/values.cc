@@ -266,6 +266,20 @@ Result<bool> ChangesTwice(const Values& before, const Values& between, const Val
   }
 }
 
+Result<bool> ReplaceUnchanged(const Values& got, size_t index, const Values& before,
+                              const Values& expected) {
+  try {
+    const c10::InferenceMode inference;
+    at::Tensor bits = BitsOf(TensorOf(got, index));
+    const at::Tensor unchanged = bits.eq(BitsOf(TensorOf(before, 0)));
+    const at::Tensor wanted = TensorOf(expected, index).to(TensorOf(got, index).scalar_type());
+    at::where_out(bits, unchanged, BitsOf(wanted.contiguous()), bits);
+    return !unchanged.all().item<bool>();
+  } catch (const std::exception& exception) {
+    return tl::unexpected(FromException(exception));
+  }
+}
+
 Values Selected(const Values& values, size_t index) {
   return MakeValues({TensorOf(values, index)});
 }

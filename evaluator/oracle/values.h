@@ -73,6 +73,11 @@ Values ReshapedLike(const Values& source, size_t source_index, const Values& lik
 [[nodiscard]] Result<bool> ChangesTwice(const Values& before, const Values& between,
                                         const Values& after);
 
+// Copies `expected[index]` into the elements of `got[index]` that have the bits of the one tensor
+// in `before`. It returns whether any element had others.
+[[nodiscard]] Result<bool> ReplaceUnchanged(const Values& got, size_t index, const Values& before,
+                                            const Values& expected);
+
 bool AllFinite(const Values& values, size_t index);
 // Over the finite elements; 0 where there are none.
 double RmsOf(const Values& values, size_t index);

@@ -363,6 +363,14 @@ Ending VerifyCase(Bench& bench, size_t case_index, bool patterns, const Trial* o
   return std::nullopt;
 }
 
+Ending VerifyPlan(Bench& bench, const Case& judged, const ResolvedPlan& plan,
+                  const CaseBounds& bounds) {
+  if (auto sets = SetsThatFit(bench, plan, bounds.peaks); std::holds_alternative<Outcome>(sets))
+    return std::get<Outcome>(std::move(sets));
+  return Verification(bench, {bench.known.task(), bench.known.reference(), judged}, plan)
+      .RunCalls({}, bounds);
+}
+
 Ending VerifyUnlisted(Bench& bench) {
   const auto found = [&] {
     const PartClock part(bench.parts, "bounds_ms");

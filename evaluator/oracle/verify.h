@@ -13,6 +13,10 @@ namespace warpsmith {
 // timing of the case failed on; then it is run on that content alone.
 Ending VerifyCase(Bench& bench, size_t case_index, bool patterns, const Trial* only = nullptr);
 
+// Makes the first of those runs, with a plan for a case that the task does not list.
+[[nodiscard]] Ending VerifyPlan(Bench& bench, const Case& judged, const ResolvedPlan& plan,
+                                const CaseBounds& bounds);
+
 // The same two runs on a case that the suite does not list, with other scalars.
 Ending VerifyUnlisted(Bench& bench);
 

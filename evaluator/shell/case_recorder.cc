@@ -116,6 +116,7 @@ PrerecordedCases CaseRecorder::RecordAhead(const Task& task, const CompiledCandi
     RecordedCase recorded = Record(*request);
     Summarize(task, compiled, recorded, ahead);
     ahead.uses_tf32 = options_.triton && options_.triton->uses_tf32();
+    if (options_.triton) ahead.triton_types = options_.triton->narrow_types();
     keep(std::move(recorded));
   }
   if (seed && !ahead.failure)

@@ -16,6 +16,7 @@
 #include "common/runtime/files.h"
 #include "common/suite/compiler_options.h"
 #include "common/wire/json.h"
+#include "evaluator/recorder/core/problem_binding.h"
 #include "evaluator/shell/recorder_output.h"
 
 namespace warpsmith {
@@ -148,7 +149,7 @@ std::variant<std::string, Outcome> ModelRecorders::Run(const Task& task,
                   {"compiled", library != nullptr}};
   if (!function) {
     message["problem"] = task.problem->source;
-    message["binding"] = task.problem->binding;
+    message["binding"] = BindingWithProtocol(task);
   }
   SendModelRequest(process->data.get(), AsciiJsonLine(message) + "\n");
   if (auto failure = AwaitModelStart(*process)) return std::move(*failure);

@@ -15,6 +15,7 @@
 #include "common/runtime/triton_installation.h"
 #include "evaluator/core/own_widths.h"
 #include "evaluator/judgement/accepted_sizes.h"
+#include "evaluator/recorder/core/problem_binding.h"
 #include "evaluator/recorder/core/record_request.h"
 #include "evaluator/recorder/core/recording_format.h"
 #include "evaluator/shell/baseline_builder.h"
@@ -33,7 +34,7 @@ Outcome EvaluatorStops() {
 std::string HostCodeKey(const PrepareOrder& order, const std::string& text) {
   const auto& problem = order.task->problem;
   return Sha256Hex(text) +
-         (problem ? Sha256Hex(problem->source) + Sha256Hex(problem->binding) : "");
+         (problem ? Sha256Hex(problem->source) + Sha256Hex(BindingWithProtocol(*order.task)) : "");
 }
 
 // Other failures may come from the limits of the recorder or of the host device.
@@ -58,21 +59,31 @@ bool RefusesSizes(const Task& task, const PreparedCandidate& prepared) {
          });
 }
 
+// Records the problem's own sizes, at which host code sees the limits of a GPU.
+PrerecordedCases RecordOwnSizes(const PrepareOrder& order, const PreparedCandidate& prepared,
+                                const std::atomic<bool>& stopping) {
+  Task task = *order.task;
+  task.host_cases = {{CaseRole::kEdge, task.cuda_cases.front().dims}};
+  const auto& compiled = std::get<std::shared_ptr<const CompiledCandidate>>(prepared.result);
+  return prepared.recorder->RecordAhead(task, *compiled, WithLimitsOfLargestGpu(order.device), {0},
+                                        std::nullopt, stopping);
+}
+
+void FailAtOwnSizes(const Task& task, Outcome failure, PreparedCandidate& prepared) {
+  if (std::string* const message = MessageOf(failure)) {
+    *message += "; at the problem's own sizes";
+    for (const auto& [name, size] : task.cuda_cases.front().dims)
+      *message += fmt::format(" {}={}", name, size);
+  }
+  prepared.result = std::move(failure);
+}
+
 // The host device runs smaller cases, where a grid or a block may still fit a GPU's limits.
 void CheckOwnSizes(const PrepareOrder& order, PreparedCandidate& prepared,
                    const std::atomic<bool>& stopping) {
-  Task task = *order.task;
-  const Dims& own = task.cuda_cases.front().dims;
-  task.host_cases = {{CaseRole::kEdge, own}};
-  const DeviceFacts device = WithLimitsOfLargestGpu(order.device);
-  const auto compiled = std::get<std::shared_ptr<const CompiledCandidate>>(prepared.result);
-  std::optional<Outcome> failure =
-      prepared.recorder->RecordAhead(task, *compiled, device, {0}, std::nullopt, stopping).failure;
-  std::string* const message = failure && FailsOnAGpuToo(*failure) ? MessageOf(*failure) : nullptr;
-  if (message == nullptr) return;
-  *message += "; at the problem's own sizes";
-  for (const auto& [name, size] : own) *message += fmt::format(" {}={}", name, size);
-  prepared.result = std::move(*failure);
+  std::optional<Outcome> failure = RecordOwnSizes(order, prepared, stopping).failure;
+  if (failure && FailsOnAGpuToo(*failure))
+    FailAtOwnSizes(*order.task, std::move(*failure), prepared);
 }
 
 // The host code failed on sizes that the importer chose. That is its fault only if it also fails on
@@ -87,16 +98,18 @@ void RecordAcceptedSizes(const PrepareOrder& order, PreparedCandidate& prepared,
     std::iota(all.begin(), all.end(), 0);
     return prepared.recorder->RecordAhead(task, compiled, order.device, all, seed, stopping);
   };
-  const auto cases = AcceptedCases(*order.task, [&](const Dims& dims) {
-    const PrerecordedCases probe = record({{CaseRole::kEdge, dims}}, std::nullopt);
+  const auto is_accepted = [&](const PrerecordedCases& probe) {
     return !probe.failure && (probe.without_kernel.empty() || !IsPythonForm(compiled.form));
+  };
+  PrerecordedCases own = RecordOwnSizes(order, prepared, stopping);
+  if (own.failure && own.failure != prepared.recorded.failure)
+    return FailAtOwnSizes(task, std::move(*own.failure), prepared);
+  const auto cases = AcceptedCases(*order.task, [&](const Dims& dims) {
+    return dims == order.task->cuda_cases.front().dims
+               ? is_accepted(own)
+               : is_accepted(record({{CaseRole::kEdge, dims}}, std::nullopt));
   });
-  if (!cases) {
-    // Smaller sizes show no fallback if the problem's own cannot be recorded.
-    if (std::optional<Outcome>& failure = prepared.recorded.failure; !failure)
-      failure = record({{CaseRole::kEdge, task.cuda_cases.front().dims}}, std::nullopt).failure;
-    return;
-  }
+  if (!cases) return;
   const uint64_t bytes = LargestCaseBytes(task, *cases);
   if (bytes > std::max(kMaxResizedCaseBytes, LargestCaseBytes(task, order.task->host_cases))) {
     prepared.recorded.failure =

@@ -71,6 +71,12 @@ std::variant<CompiledCandidate, Outcome> TritonBuilder::Link(RecordedCase& recor
   if (options_.without_tf32) std::ranges::for_each(recording.triton_kernels, RemoveTf32);
   const std::vector<TritonKernel>& kernels = recording.triton_kernels;
   uses_tf32_ = uses_tf32_ || std::ranges::any_of(kernels, &TritonKernel::tf32);
+  for (const auto& [dtype, tensor] :
+       {std::pair(Dtype::kFloat16, "xf16>"), std::pair(Dtype::kBFloat16, "xbf16>")})
+    for (const TritonKernel& kernel : kernels)
+      if (std::ranges::count(narrow_types_, dtype) == 0 &&
+          kernel.ir.find(tensor) != std::string::npos)
+        narrow_types_.push_back(dtype);
   const auto built =
       options_.device.kind == DeviceKind::kCuda ? Compile(recording) : ForHostDevice(kernels);
   return LinkTritonKernels(recording, recorded.request, *candidate_, built);

@@ -44,6 +44,8 @@ class TritonBuilder {
 
   // Returns whether a kernel so far multiplies float32 matrices in TF32.
   [[nodiscard]] bool uses_tf32() const { return uses_tf32_; }
+  // Returns the 16-bit floating-point types of which the kernels so far have values.
+  [[nodiscard]] const std::vector<Dtype>& narrow_types() const { return narrow_types_; }
 
  private:
   std::variant<CompiledCandidate, Outcome> Link(RecordedCase& recorded);
@@ -57,6 +59,7 @@ class TritonBuilder {
   std::map<std::string, BuiltTritonKernel> compiled_;  // The key is a digest of the kernel.
   double compile_ms_ = 0;
   bool uses_tf32_ = false;
+  std::vector<Dtype> narrow_types_;
 };
 
 }  // namespace warpsmith

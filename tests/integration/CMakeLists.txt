@@ -177,9 +177,12 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   add_test(NAME Manual.ExamplesRun
     COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/manual_examples_test.py
             $<TARGET_FILE:warpsmith>)
-  set_tests_properties(Documents.WorkAsWritten Manual.ExamplesRun PROPERTIES
+  add_test(NAME Manual.ReadmeExamplesRun
+    COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/manual_examples_test.py
+            $<TARGET_FILE:warpsmith> README.md)
+  set_tests_properties(Documents.WorkAsWritten Manual.ExamplesRun Manual.ReadmeExamplesRun PROPERTIES
     LABELS integration TIMEOUT 1200 ${cache})
-  set_tests_properties(Manual.ExamplesRun PROPERTIES COST 190)
+  set_tests_properties(Manual.ExamplesRun PROPERTIES LABELS "integration,full")
   add_test(NAME Manual.SlowReadmeExamplesRun
     COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/manual_examples_test.py
             $<TARGET_FILE:warpsmith> --slow README.md)
@@ -245,7 +248,10 @@ if(WARPSMITH_TORCH AND TARGET warpsmith)
   set(pytest ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/test_protocols.py)
   add_test(NAME Protocols.HoldInEvalScoreAndImport COMMAND ${pytest} -k "not full_")
   add_test(NAME Protocols.HoldInWorkspacesAndOtherModes COMMAND ${pytest} -k full_)
-  set_tests_properties(Protocols.HoldInEvalScoreAndImport Protocols.HoldInWorkspacesAndOtherModes PROPERTIES LABELS integration TIMEOUT 600
+  add_test(NAME Verdicts.FollowTheProblemsSizesAndHarness
+    COMMAND ${WARPSMITH_VENV}/bin/python3 -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_SOURCE_DIR}/test_own_sizes.py)
+  set_tests_properties(Protocols.HoldInEvalScoreAndImport Protocols.HoldInWorkspacesAndOtherModes
+    Verdicts.FollowTheProblemsSizesAndHarness PROPERTIES LABELS integration TIMEOUT 600
     ENVIRONMENT "WARPSMITH_BIN=$<TARGET_FILE_DIR:warpsmith>;PYTHONDONTWRITEBYTECODE=1;XDG_CACHE_HOME=${PROJECT_BINARY_DIR}/cache")
   set_tests_properties(Protocols.HoldInWorkspacesAndOtherModes PROPERTIES LABELS "integration,full")
 endif()

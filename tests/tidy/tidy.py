@@ -56,7 +56,7 @@ ARROWS = {
     "coordinator/shell": ["coordinator/core"] + COMMON,
     "worker/core": PURE + ["common/episode"],
     "evaluator/evaluator.h": PURE,
-    "evaluator/judgement": PURE,
+    "evaluator/judgement": PURE + ["common/suite", "common/wire/json.h"],
     "evaluator/core": PURE + ["common/runtime/sha256.h", "common/suite", "common/wire/json.h", "evaluator/evaluator.h",
                               "evaluator/judgement", "evaluator/recorder/core", "evaluator/source"],
     "devices/device": PURE + ["common/suite/compiler_options.h"],

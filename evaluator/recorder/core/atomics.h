@@ -1,20 +1,15 @@
 // Tells whether a candidate's device code may use atomic operations. Pure.
+//
+// Only the operations count. The name of a kernel or a variable cannot change the answer.
 #pragma once
 
-#include <algorithm>
-#include <array>
 #include <string_view>
 
 namespace warpsmith {
 
-// `code` is preprocessed CUDA or Triton's IR. The answer errs toward true, because inline assembly
-// and CUTLASS can hide an atomic operation.
-[[nodiscard]] inline bool MayUseAtomics(std::string_view code) {
-  constexpr std::array<std::string_view, 8> kSigns = {
-      "atomic",           "Atomic", "asm", "ptx", "cutlass", "cute", "reduce_update_async",
-      "descriptor_reduce"};
-  return std::ranges::any_of(
-      kSigns, [&](std::string_view sign) { return code.find(sign) != std::string_view::npos; });
-}
+// `cuda` is the preprocessed device code that the launched kernels reach. The answer errs toward
+// true for CUTLASS and libcu++, whose headers can hide an atomic operation.
+[[nodiscard]] bool CudaMayUseAtomics(std::string_view cuda);
+[[nodiscard]] bool TritonMayUseAtomics(std::string_view ir);
 
 }  // namespace warpsmith

@@ -111,7 +111,7 @@ class TritonLinker {
     std::erase_if(recording_.steps, is_skipped);
     for (RecordedCall& call : recording_.later_calls) std::erase_if(call.steps, is_skipped);
     for (const TritonKernel& kernel : recording_.triton_kernels)
-      code_.atomics = code_.atomics || MayUseAtomics(kernel.ir);
+      code_.atomics = code_.atomics || TritonMayUseAtomics(kernel.ir);
     recording_.triton_kernels.clear();
     return std::move(code_);
   }

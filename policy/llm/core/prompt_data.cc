@@ -112,11 +112,14 @@ std::string PromptData(const Task& task, const DeviceFacts& device, const Attemp
     lines.push_back({{"turn", line.turn},
                      {"told", Cut(line.told, 200)},
                      {"note", detail >= Detail::kNoBestText ? "" : line.note.substr(0, kNote)}});
+  // Another project's harness builds a ModelNew without the prelude.
+  const bool has_prelude = task.protocol == Protocol::kWarpsmith || !form.ends_with("model_new");
   const Json data = {{"task", TaskData(task, device.kind)},
                      {"form", form},
                      {"device", ToJson(device)},
-                     {"helpers", detail >= Detail::kNoHelpers ? Json::array()
-                                                              : Helpers(prelude_page, device.kind)},
+                     {"helpers", detail >= Detail::kNoHelpers || !has_prelude
+                                     ? Json::array()
+                                     : Helpers(prelude_page, device.kind)},
                      {"turn", attempts.turns() + 1},
                      {"last", AttemptData(attempts.last(), detail < Detail::kNoTexts, detail)},
                      {"best", AttemptData(attempts.best(), detail < Detail::kNoBestText, detail)},

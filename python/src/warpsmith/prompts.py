@@ -90,8 +90,9 @@ def prompt_of(task: Mapping[str, Any], device: Mapping[str, Any],
     tries = [_attempt(turn, candidate, evaluation) for turn, (candidate, evaluation) in enumerate(attempts, 1)]
     lines = [{**one, "told": _truncated(one["told"], _SUMMARY_BYTES)} for one in tries[-_LISTED_TURNS:]]
     right = [one for one in tries if "correct" in one["evaluation"]["outcome"]]
+    has_prelude = task.get("protocol", "warpsmith") == "warpsmith" or not form.endswith("model_new")
     data = {"task": {**task, "cases": task["cuda_cases" if cuda else "host_cases"]}, "device": device, "form": form,
-            "helpers": _helpers(cuda), "turn": len(tries) + 1, "tools": limits.tool_calls,
+            "helpers": _helpers(cuda) if has_prelude else [], "turn": len(tries) + 1, "tools": limits.tool_calls,
             "turns_left": limits.turns_left, "max_tokens": limits.max_tokens, "guide": True,
             "brief": False, "lines": lines, "last": tries[-1] if tries else None,
             "best": max(right, key=lambda one: one["evaluation"]["outcome"]["correct"]["speedup"], default=None)}

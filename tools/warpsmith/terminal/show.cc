@@ -17,6 +17,7 @@
 #include "common/model/outcomes/outcome.h"
 #include "common/model/outcomes/profile_text.h"
 #include "common/model/outcomes/resized_cases.h"
+#include "common/model/outcomes/sizes_note.h"
 #include "common/model/outcomes/unsupported.h"
 #include "common/model/runs/set_aside.h"
 #include "common/model/tasks/protocol.h"
@@ -402,9 +403,8 @@ std::string ShowLeaderboard(const Leaderboard& leaderboard, bool whole) {
 
 std::string ShowNotes(const Evaluation& evaluation) {
   std::string text;
-  for (const std::string& note : {std::string(evaluation.other_sizes ? kOtherSizesNote : ""),
-                                  SkippedChecksNote(evaluation.device), NanNote(evaluation.outcome),
-                                  ResizedNote(evaluation.outcome)})
+  for (const std::string& note : {SizesNote(evaluation), SkippedChecksNote(evaluation.device),
+                                  NanNote(evaluation.outcome), ResizedNote(evaluation.outcome)})
     if (!note.empty()) text += fmt::format("note: {}\n", note);
   return text;
 }

@@ -17,6 +17,7 @@ from warpsmith.importer.binding import Binding, Source
 from warpsmith.importer.casts import cast_module, cast_tensors
 from warpsmith.importer.instance import state_of
 from warpsmith.importer.operations import FLOAT8
+from warpsmith.importer.protocols import PROTOCOLS
 from warpsmith.importer.solution_entry import construct, module_type, provide_reference
 from warpsmith.importer.weight_delivery import load_weights, mapped_state_dict
 from warpsmith.plans.solve import call_solve, find_solve
@@ -135,13 +136,18 @@ class Solution(_Problem):
         if self._module is None:
             weights = self._weights(tensors)
             initial = {path: self._state[path] for path in weights}
-            built = build_with_weights(lambda: self._construct(self._type), initial, weights)
+            protocol = PROTOCOLS[self._binding.protocol]
+            built = build_with_weights(
+                lambda: self._construct(self._type), initial, weights, protocol
+            )
             self._module = cast_module(built.to(self._device), self._binding.dtype)
 
             def task_weight(path: str, tensor: Any) -> Any:
                 return weights.get(path, tensor).to(self._device, copy=True).reshape(tensor.shape)
 
-            load_weights(self._module, lambda: mapped_state_dict(self._model, task_weight))
+            load_weights(
+                self._module, lambda: mapped_state_dict(self._model, task_weight), protocol
+            )
         args, kwargs = self._call_arguments(tensors)
         return functools.partial(self._module, *args, **kwargs)
 

@@ -7,6 +7,8 @@ Both modules are built under one seed. A tensor gets a weight by the first rule 
 2. It has the weight's name and initial values.
 3. It has the initial values of a weight that is still unused.
 4. It has the name and the shape of a weight that is still unused.
+
+KernelBench's protocol lacks the last rule. CUDA Agent's has none, and loads the weights by name.
 """
 
 from __future__ import annotations
@@ -17,6 +19,7 @@ from typing import Any
 import torch
 
 from warpsmith.importer.instance import state_of
+from warpsmith.importer.protocols import Protocol
 from warpsmith.recorder.tracer import EagerMode
 
 _SAMPLE_BYTES = 64
@@ -58,9 +61,14 @@ class _Substitution(EagerMode):
 
 
 def build_with_weights(
-    build: Callable[[], Any], initial: Mapping[str, Any], weights: Mapping[str, Any]
+    build: Callable[[], Any],
+    initial: Mapping[str, Any],
+    weights: Mapping[str, Any],
+    protocol: Protocol,
 ) -> Any:
     """Returns `build()` with the task's `weights`. `initial` has Model's own by the same paths."""
+    if protocol.loads_weights:
+        return build()
 
     def is_distinctive(path: str) -> bool:
         # Constants and the copies of a layer start equal, but the task draws each on its own.
@@ -78,7 +86,7 @@ def build_with_weights(
         lambda name, path: same_bits(tensors[name], initial[path]),
         lambda name, path: name == path and tensors[name].shape == initial[path].shape,
     ]
-    for applies in rules:
+    for applies in rules[:-1] if protocol.seeds_weights else rules:
         for name in list(tensors):
             if found := next((path for path in unused if applies(name, path)), None):
                 unused.remove(found)

@@ -14,6 +14,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from warpsmith.importer import protocols
 from warpsmith.importer.problem import Problem
 
 VERSION = 1
@@ -88,6 +89,7 @@ class Binding:
     overwritten: list[str] = field(default_factory=list)
     idle_draws: bool = False
     times_weights: bool = False  # A solution's work on weights stays in the timed region.
+    protocol: str = protocols.DEFAULT  # The evaluator adds the task's.
 
     @classmethod
     def of(cls, problem: Problem, task: Mapping[str, Any]) -> Binding:
@@ -132,6 +134,7 @@ class Binding:
                 overwritten=list(data.get("overwritten", [])),
                 idle_draws=bool(data.get("idle_draws")),
                 times_weights="times_weights" in data,
+                protocol=data.get("protocol", protocols.DEFAULT),
             )
         except (AttributeError, KeyError, TypeError, ValueError) as why:
             reason = f"{why} is missing" if isinstance(why, KeyError) else str(why)

@@ -12,6 +12,7 @@ from collections.abc import Callable
 from typing import Any
 
 from warpsmith.importer.instance import state_of
+from warpsmith.importer.protocols import Protocol
 
 
 def _is_custom(function: Any) -> bool:
@@ -45,11 +46,16 @@ def mapped_state_dict(model: Any, convert: Callable[[str, Any], Any]) -> dict[st
     return state
 
 
-def load_weights(module: Any, state_dict: Callable[[], dict[str, Any]]) -> None:
-    """Loads the reference's state if the solution customizes that, and changes nothing otherwise.
+def load_weights(module: Any, state_dict: Callable[[], dict[str, Any]], protocol: Protocol) -> None:
+    """Loads the reference's state as the protocol does.
 
-    The caller has already bound the weights of any other solution, whatever their names are.
+    Our own rules load it only if the solution customizes that. The caller has already bound the
+    weights of any other solution, whatever their names are.
     """
+    if protocol.loads_weights:
+        module.load_state_dict(state_dict())
+    if protocol.loads_weights or protocol.seeds_weights:
+        return
     if not _overrides(module, "load_state_dict", "_load_from_state_dict"):
         if not _has_load_hooks(module):
             return
@@ -60,8 +66,10 @@ def load_weights(module: Any, state_dict: Callable[[], dict[str, Any]]) -> None:
     module.load_state_dict(state_dict(), **options)
 
 
-def deliver_weights(module: Any, device: Any, state_dict: Callable[[], dict[str, Any]]) -> None:
+def deliver_weights(
+    module: Any, device: Any, state_dict: Callable[[], dict[str, Any]], protocol: Protocol
+) -> None:
     """Also calls `to` if the solution customizes it. The module's tensors are on the device."""
     if _overrides(module, "to", "_apply"):
         module.to(device)
-    load_weights(module, state_dict)
+    load_weights(module, state_dict, protocol)

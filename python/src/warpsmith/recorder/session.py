@@ -19,6 +19,7 @@ import torch
 from warpsmith.importer.binding import Binding, Source
 from warpsmith.importer.casts import cast_module, cast_tensors
 from warpsmith.importer.instance import state_of
+from warpsmith.importer.protocols import PROTOCOLS
 from warpsmith.importer.solution_entry import (
     causes,
     construct,
@@ -71,7 +72,8 @@ class Case(Candidate):
         self.calls = self._request.get("calls", 1)
         if self.calls > 1 and self._reference_keeps_state(state):
             self.calls = 1
-        self._weights = Weights(tracer, model, weights)
+        self._protocol = PROTOCOLS[self._binding.protocol]
+        self._weights = Weights(tracer, model, weights, self._protocol)
 
     def execute(self) -> Any:
         """Executes the solution's main file, which sees the problem's names. Returns ModelNew."""
@@ -85,7 +87,9 @@ class Case(Candidate):
         cast_module(model, self._binding.dtype)
         for tensor in (*model.parameters(), *model.buffers()):
             self._tracer.view(tensor).memory.on_device = True
-        deliver_weights(model, CUDA, self._weights.state_dict)
+        deliver_weights(model, CUDA, self._weights.state_dict, self._protocol)
+        for note in self._weights.notes(model):
+            print(f"note: {note}", flush=True)
         self._tracer.constructing = False
         runtime, limit = self._tracer.runtime, self._tracer.work + _MAX_OPERATORS
         results = self._call(model, 0)
@@ -228,6 +232,8 @@ def record(
         try:
             case.load(Bridge(support, library, tracer).resolve)
             results = case.forward(case.execute())
+            if torch.backends.cudnn.benchmark:
+                print("note: `cudnn.benchmark` has no effect on a recorded solution", flush=True)
         except BaseException as error:
             if limit := _limit_behind(error, case.source):
                 runtime.reject(f"{describe(error)}; {limit}")

@@ -111,7 +111,8 @@ class Steps:
             where = f"line {draw.line}" if draw.line else "the problem"
             self._runtime.reject(
                 f"this uses random numbers from {where} that match no weight of Model. Create "
-                "parameters with the names or in the order of Model, and draw nothing in `forward`",
+                "parameters as Model does, with its names, order and initialization, and draw "
+                "nothing in `forward`",
                 "mistake",
             )
         is_fill = len(writes) == 1 and writes[0].operator is aten.fill_.Scalar

@@ -16,6 +16,9 @@ name and its initialization. `__init__` can then read it with `item`.
 
 A ModelNew that customizes `load_state_dict` then also gets the reference's state dictionary.
 
+Another project's protocol allows only what its harness does. KernelBench's binds a tensor only if
+its values equal the weight's. CUDA Agent's binds only constants, and loads the rest by name.
+
 An unbound constant stays a constant. An unbound random tensor is rejected when it is used.
 """
 
@@ -31,10 +34,13 @@ import torch
 from torch.nn.modules.module import register_module_parameter_registration_hook
 
 from warpsmith.importer.instance import state_of
+from warpsmith.importer.protocols import Protocol
 from warpsmith.importer.weight_delivery import mapped_state_dict
 from warpsmith.recorder import history
 from warpsmith.recorder.history import View, Write, aten
 from warpsmith.recorder.tracer import Tracer, untraced
+
+_MAX_COMPARED = 1 << 20  # Larger constants are equal only if they are made in the same way.
 
 
 @dataclass(eq=False)
@@ -70,11 +76,28 @@ def _is_random(view: View) -> bool:
     return history.first_draw(history.needed_writes([view])) is not None
 
 
+def _is_equal(one: _Tensor, other: _Tensor) -> bool:
+    """Returns whether two tensors of one size start with the same values under one seed."""
+    if one.content == other.content:
+        return True
+    views = [one.view, other.view]
+    writes = history.needed_writes(views)
+    if history.first_draw(writes) or history.reads_input(writes) or one.elements > _MAX_COMPARED:
+        return False
+    with untraced():
+        ours, theirs = (value.double().flatten() for value in history.evaluate(views))
+        return bool(torch.allclose(ours, theirs, rtol=1e-6, atol=0))
+
+
 class Weights:
     """Create it after Model and before ModelNew. `inputs` holds the task's tensors by path."""
 
-    def __init__(self, tracer: Tracer, model: Any, inputs: Mapping[str, Any]) -> None:
-        self._tracer, self._model = tracer, model
+    def __init__(
+        self, tracer: Tracer, model: Any, inputs: Mapping[str, Any], protocol: Protocol
+    ) -> None:
+        self._tracer, self._model, self._protocol = tracer, model, protocol
+        self._is_lenient = not (protocol.seeds_weights or protocol.loads_weights)
+        self._replaced: list[str] = []  # Under one seed, these tensors have values of their own.
         self._inputs = {name: tracer.view(tensor) for name, tensor in inputs.items()}
         tensors = _tensors_of(model, tracer)
         drawn = [tensor for tensor in tensors if _is_random(tensor.view)]
@@ -84,7 +107,9 @@ class Weights:
         self._by_content = {
             t.content: t for t in drawn if count[t.content] == 1 and t.view.is_whole()
         }
-        tracer.on_write = self._bind_by_seed
+        self._bindable = [w for w in self._weights if not (protocol.loads_weights and w in drawn)]
+        if not protocol.loads_weights:
+            tracer.on_write = self._bind_by_seed
         self._hook = register_module_parameter_registration_hook(self._bind_scalar)
 
     def bind(self, module: Any) -> None:
@@ -93,12 +118,15 @@ class Weights:
         self._hook.remove()
         unique = {t.view.memory: t for t in _tensors_of(module, self._tracer) if t.view.is_whole()}
         tensors = [t for t in unique.values() if t.view.memory.address is None]
-        weights = list(self._weights)
+        weights = list(self._bindable)
 
         def match(key: Callable[[_Tensor], Any]) -> None:
             for tensor in list(tensors):
                 wanted = tensor.elements, key(tensor)
-                if weight := next((w for w in weights if (w.elements, key(w)) == wanted), None):
+                alike = (w for w in weights if (w.elements, key(w)) == wanted)
+                if weight := next((w for w in alike if self._may_bind(tensor, w)), None):
+                    if weight.name in self._inputs and not _is_equal(tensor, weight):
+                        self._replaced.append(tensor.name)
                     self._redefine(tensor.view, weight)
                     tensors.remove(tensor)
                     weights.remove(weight)
@@ -119,6 +147,26 @@ class Weights:
         weights[:] = [weight for weight in weights if _is_random(weight.view)]
         match(lambda t: t.view.shape)
         match(lambda t: None)
+
+    def notes(self, module: Any) -> list[str]:
+        """Returns why another project's harness would not give the module these weights."""
+        notes = []
+        if self._replaced:
+            notes.append(
+                f"KernelBench copies no weights, so `{self._replaced[0]}` would keep other values "
+                "than the reference's there; initialize it as Model does"
+            )
+        names = set(module.state_dict(keep_vars=True)) ^ set(self._model.state_dict(keep_vars=True))
+        if names and self._is_lenient:
+            notes.append(
+                f"CUDA Agent's `load_state_dict` would fail, because only one of Model and "
+                f"ModelNew has `{min(names)}`"
+            )
+        return notes
+
+    def _may_bind(self, tensor: _Tensor, weight: _Tensor) -> bool:
+        # The reference never reads a weight that is not an input, so any value serves.
+        return self._is_lenient or weight.name not in self._inputs or _is_equal(tensor, weight)
 
     def state_dict(self) -> dict[str, Any]:
         """Returns the state dictionary of Model on the device, with the task's weights."""
@@ -147,9 +195,11 @@ class Weights:
         last = view.last_write()
         wanted = 1, name, last and last.recipe
         matching = [
-            w for w in self._weights if (w.elements, w.name.rpartition(".")[2], w.recipe) == wanted
+            w for w in self._bindable if (w.elements, w.name.rpartition(".")[2], w.recipe) == wanted
         ]
-        if len(matching) == 1 and view.is_whole():
+        if len(matching) != 1 or not view.is_whole():
+            return
+        if self._is_lenient or (last and last.content == matching[0].content):
             self._redefine(view, matching[0])
 
     def _redefine(self, view: View, weight: _Tensor) -> None:
