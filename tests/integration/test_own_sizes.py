@@ -109,7 +109,7 @@ def test_only_the_problems_own_sizes_decide(judge):
 
 
 def test_an_assumption_must_hold_at_the_problems_sizes_and_at_no_others(judge):
-    records = judge([answer(divisor=8), answer(divisor=16)], sizes="4096, 1000")
+    records = judge([answer(divisor=8), answer(divisor=16)], sizes="128, 1000")
     assert outcomes(records) == ["correct", "device_fault"]
     assert "tl.assume" in records[1]["describe"]
 

@@ -25,8 +25,8 @@ namespace warpsmith {
 // (evaluator/judgement/accepted_sizes.h).
 [[nodiscard]] inline bool MayResize(const Task& task, DeviceKind kind) {
   return kind == DeviceKind::kHost && task.problem && !task.cuda_cases.empty() &&
-         std::ranges::none_of(task.host_cases, [&](const Case& listed) {
-           return listed.role != CaseRole::kEdge && listed.dims == task.cuda_cases.front().dims;
+         std::ranges::any_of(task.host_cases, [&](const Case& listed) {
+           return std::ranges::count(task.cuda_cases, listed.dims, &Case::dims) == 0;
          });
 }
 
