@@ -162,7 +162,7 @@ TEST(Plausible, OnlyAShrunkProblemOnTheHostMayBeResized) {
               HasSubstr("a case that the task"));
   Task no_problem = ShrunkProblem(), exact = ShrunkProblem();
   no_problem.problem.reset();
-  exact.cuda_cases = {kLarge};
+  exact.cuda_cases = exact.host_cases;
   for (const Task& task : {no_problem, exact}) {
     EXPECT_THAT(RefusalOf(task, {kAccepted}), HasSubstr("a case that the task"));
     EXPECT_THAT(RefusalOf(task, {kLarge}), HasSubstr("leave out a case"));
