@@ -36,10 +36,12 @@ def entry_for(region, expression, low=1, high=16, **members):
         parameters=", ".join(f"const float* {name}" for name in names),
         expression=expression,
     )
-    outputs = [{"name": "y", "dtype": output.dtype, "shape": list(output.shape)}]
+    outputs = [{"name": "y", "dtype": output.dtype, "shape": list(output.shape), "rtol": 1e-4}]
+    task = {"id": "test/region", "inputs": inputs, "scalars": [], "outputs": outputs}
+    ends = [{"role": "train", "dims": dict.fromkeys(region.dims, size)} for size in (low, high)]
     record = {
         "judged": {
-            "task": {"inputs": inputs, "scalars": [], "outputs": outputs},
+            "task": task | {"host_cases": ends, "cuda_cases": ends},
             "candidate": source,
         },
         "kernels": [{"name": "k", "parameters": ["pointer"] * (len(names) + 1) + ["int32"]}],

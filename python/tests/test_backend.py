@@ -168,6 +168,14 @@ def test_each_size_runs_the_narrowest_verified_kernel_or_none(region, tmp_path):
         assert_close(fast(torch.randn(6, WIDTH)), module.down.bias.expand(6, WIDTH))
 
 
+def test_a_kernel_that_is_wrong_between_its_cases_leaves_that_size_to_pytorch(region, tmp_path):
+    store, module, x = Store(tmp_path), Gate(), torch.randn(6, WIDTH)
+    store.add(entry_for(region, "0"))
+    fast = compiled(module, store)
+    with pytest.warns(UserWarning, match="differs from PyTorch"):
+        assert [kernels_run(fast, module, x) for _ in range(2)] == [1, 0]
+
+
 def test_a_declared_range_falls_back_without_a_guard(region, tmp_path):
     store, module, x = Store(tmp_path), Gate(), torch.randn(4, WIDTH)
     store.add(entry_for(region, GATE, 1, 16))
