@@ -129,6 +129,7 @@ struct KernelInfo {
   # pointer, or one to something else. Empty: not told.
   parameterBytes @9 :List(UInt32);  # This is each parameter's size. Empty: no aggregate parameter.
   triton @10 :TritonLayout $Record.optional;
+  atomics @11 :Bool;  # The compiled kernel has an atomic operation. Only kernels that host code launches set it.
 }
 
 enum CandidateForm {
@@ -165,7 +166,7 @@ struct CompiledCandidate {
   # The host device sets these two for a profile.
   countingBinary @14 :Data;  # This executable counts its arithmetic and its memory accesses.
   whyScalar @15 :List(Text);  # Each kernel has an entry, as in StepProfile.
-  atomics @16 :Bool;  # The device code of a candidate with host code may use atomic operations.
+  atomics @16 :Bool $Record.retired;
 }
 
 enum BufferRole {

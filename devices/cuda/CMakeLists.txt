@@ -31,7 +31,7 @@ target_link_libraries(warpsmith_nvrtc PUBLIC ${CMAKE_DL_LIBS})
 
 # What a compiler child needs: NVRTC, no driver.
 warpsmith_library(cuda_compiler
-  SRCS candidate_text.cc cubin.cc nvrtc_compiler.cc nvrtc_log.cc nvrtc_program.cc
+  SRCS candidate_text.cc cubin.cc nvrtc_compiler.cc nvrtc_log.cc nvrtc_program.cc ptx_atomics.cc
        ${CMAKE_CURRENT_BINARY_DIR}/kCutlassPrelude.cc ${CMAKE_CURRENT_BINARY_DIR}/kCubOperators.cc
        ${CMAKE_CURRENT_BINARY_DIR}/kNvrtcPrelude.cc ${CMAKE_CURRENT_BINARY_DIR}/kCandidatePrelude.cc
        ${CMAKE_CURRENT_BINARY_DIR}/kStandardNames.cc ${CMAKE_CURRENT_BINARY_DIR}/kParameterTable.cc

@@ -29,6 +29,22 @@ CompileResult CompileWithOptions(const std::string& options, const std::string& 
       .result;
 }
 
+TEST(NvrtcUnit, ReportsAtomicsForEachKernel) {
+  const CompiledCandidate compiled =
+      ExpectCompiled(NvrtcCompiler().CompileUnit({.text = R"(
+__device__ __noinline__ void count(float* y) { atomicAdd(y, 1.0f); }
+__global__ void calls(float* y) { count(y); }
+__global__ void reduces(float* y) { asm volatile("{red.global.add.f32 [%0], 1.0;}" ::"l"(y)); }
+__global__ void atom(float* y) { asm volatile("// atom.add"); y[0] = __syncthreads_or(y[1]); })",
+                                                  .kernels = {"calls", "reduces", "atom"},
+                                                  .architecture = "sm_90a",
+                                                  .recorded = true}));
+  ASSERT_EQ(compiled.kernels.size(), 3U);
+  EXPECT_TRUE(compiled.kernels[0].atomics);
+  EXPECT_TRUE(compiled.kernels[1].atomics);
+  EXPECT_FALSE(compiled.kernels[2].atomics);
+}
+
 TEST(NvrtcUnit, ReportsAggregatesAndVariables) {
   const CompiledCandidate compiled =
       ExpectCompiled(NvrtcCompiler().CompileUnit({.text = R"(#include <cuda.h>

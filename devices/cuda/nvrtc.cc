@@ -81,6 +81,8 @@ Result<Nvrtc> Open() {
                    Bind(library, "nvrtcGetProgramLog", nvrtc.GetProgramLog) &&
                    Bind(library, "nvrtcGetCUBINSize", nvrtc.GetCubinSize) &&
                    Bind(library, "nvrtcGetCUBIN", nvrtc.GetCubin) &&
+                   Bind(library, "nvrtcGetPTXSize", nvrtc.GetPtxSize) &&
+                   Bind(library, "nvrtcGetPTX", nvrtc.GetPtx) &&
                    Bind(library, "nvrtcAddNameExpression", nvrtc.AddNameExpression) &&
                    Bind(library, "nvrtcGetLoweredName", nvrtc.GetLoweredName) &&
                    Bind(library, "nvrtcGetErrorString", nvrtc.GetErrorString);
@@ -164,6 +166,11 @@ NvrtcResult Compile(const Nvrtc& nvrtc, const NvrtcProgram& program) {
       result.cubin.resize(size);
       result.code = nvrtc.GetCubin(handle, result.cubin.data());
     }
+  }
+  if (result.code == NVRTC_SUCCESS) result.code = nvrtc.GetPtxSize(handle, &size);
+  if (result.code == NVRTC_SUCCESS) {
+    result.ptx.resize(size);
+    result.code = nvrtc.GetPtx(handle, result.ptx.data());
   }
   if (result.code == NVRTC_SUCCESS) {
     for (const std::string& expression : program.name_expressions) {

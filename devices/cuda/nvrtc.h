@@ -26,6 +26,8 @@ struct Nvrtc {
   decltype(&::nvrtcGetProgramLog) GetProgramLog = nullptr;
   decltype(&::nvrtcGetCUBINSize) GetCubinSize = nullptr;
   decltype(&::nvrtcGetCUBIN) GetCubin = nullptr;
+  decltype(&::nvrtcGetPTXSize) GetPtxSize = nullptr;
+  decltype(&::nvrtcGetPTX) GetPtx = nullptr;
   decltype(&::nvrtcAddNameExpression) AddNameExpression = nullptr;
   decltype(&::nvrtcGetLoweredName) GetLoweredName = nullptr;
   decltype(&::nvrtcGetErrorString) GetErrorString = nullptr;
@@ -67,6 +69,7 @@ struct NvrtcResult {
   std::string log;
   std::string cubin;                 // on success
   std::vector<std::string> symbols;  // lowered names, one a name expression, on success
+  std::string ptx;                   // It is empty after a failure.
 };
 
 // Compiles for one real architecture (an option says which). Any thread; blocks.

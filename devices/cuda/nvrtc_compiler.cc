@@ -16,6 +16,7 @@
 #include "devices/cuda/nvrtc.h"
 #include "devices/cuda/nvrtc_log.h"
 #include "devices/cuda/nvrtc_program.h"
+#include "devices/cuda/ptx_atomics.h"
 #include "devices/device/compile_failure.h"
 #include "devices/device/cutlass_headers.h"
 #include "devices/device/parameter_code.h"
@@ -125,6 +126,7 @@ CompileResult ReadBinary(const DeviceUnit& unit, NvrtcResult result, CompiledCan
       return Outcome(
           Rejected{fmt::format("{} is not a kernel that the plan can name", kernel.name)});
     if (auto failure = ReadKernelResources(*cubin, result.log, kernel)) return std::move(*failure);
+    kernel.atomics = unit.recorded && PtxKernelHasAtomics(result.ptx, kernel.symbol);
     compiled.kernels.push_back(std::move(kernel));
   }
   // Our tables are in there too, and are small.

@@ -254,6 +254,8 @@ Result<std::vector<KernelInfo>> ReadKernels(const ObjectFile& object,
     for (const ObjectSymbol& symbol : object.symbols)
       if (symbol.name == bound && symbol.value < host::kMaxHostThreads)
         kernel.max_threads_per_block = static_cast<int>(symbol.value);
+    kernel.atomics = std::ranges::count(object.symbols, fmt::format("warpsmith_no_atomics_{}", i),
+                                        &ObjectSymbol::name) == 0;
     kernels.push_back(std::move(kernel));
   }
   return kernels;
@@ -459,6 +461,7 @@ CompileResult CompileInFolder(const Tools& tools, const std::filesystem::path& f
       std::ranges::replace(kernel.parameters, ParameterType::kAggregate,
                            ParameterType::kUnsupported);
       kernel.parameter_bytes.clear();
+      kernel.atomics = false;
     }
   }
   auto variables = ReadVariables(*object, unit.variables);

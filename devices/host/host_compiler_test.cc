@@ -42,6 +42,19 @@ TEST(HostCompiler, MacroOptionsReachOnlyTheAuthorsCode) {
       << Describe(std::get<Outcome>(reply.result));
 }
 
+TEST(HostCompiler, ReportsAtomicsForEachKernel) {
+  const CompileResult result = HostCompiler().CompileUnit({.text = R"(
+__device__ void count(float* y) { atomicAdd(y, 1.0f); }
+__global__ void counts(float* y) { count(y); }
+__global__ void stores(float* y) { if constexpr (false) count(y); __threadfence(); y[0] = 1; })",
+                                                           .kernels = {"counts", "stores"},
+                                                           .recorded = true});
+  const auto* compiled = std::get_if<CompiledCandidate>(&result);
+  ASSERT_NE(compiled, nullptr) << Describe(std::get<Outcome>(result));
+  EXPECT_TRUE(compiled->kernels.at(0).atomics);
+  EXPECT_FALSE(compiled->kernels.at(1).atomics);
+}
+
 // conda-forge's assembler adds the section .note.gnu.property by default.
 TEST(HostCompiler, AcceptsTheAssemblersNoteOfInstructionSets) {
   const TempDirectory folder = *TempDirectory::Make("noting_assembler");

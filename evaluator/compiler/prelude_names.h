@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,6 +31,10 @@ inline constexpr auto kPreludeNames =
 // Returns those of the names that the code calls or instantiates. It may define them itself. A
 // name that also belongs to an object or a namespace, such as a thread group, is left out.
 [[nodiscard]] std::vector<std::string> CalledPreludeNames(std::string_view code);
+
+// Returns those of the names that stand in the `#else` branch of an `#ifdef WARPSMITH_HAS_PRELUDE`.
+// Only PyTorch compiles that branch, in which an exported solution has its copy of the prelude.
+[[nodiscard]] std::set<std::string> NamesInFallbackBranches(std::string_view source);
 
 // A name with this suffix no longer finds the prelude's definition.
 constexpr std::string_view kRenamedSuffix = "_of_the_solution";

@@ -24,6 +24,12 @@ TEST(PreludeNames, AreAllThatThePreludeDefines) {
   EXPECT_EQ(defined, std::set<std::string>(kPreludeNames.begin(), kPreludeNames.end()));
 }
 
+TEST(PreludeNames, AreExcusedOnlyByTheBranchThatPyTorchCompiles) {
+  EXPECT_THAT(NamesInFallbackBranches("#ifdef WARPSMITH_HAS_PRELUDE\nlane_id();\n#else\n#if 1\n"
+                                      "#endif\nfloat to_float(float x);\n#endif\nceil_div(1, 2);"),
+              testing::ElementsAre("to_float"));
+}
+
 TEST(PreludeNames, AreFoundOnlyWhereTheCodeCallsOrInstantiatesThem) {
   EXPECT_THAT(CalledPreludeNames("{ if (lane_id < 4) x = block_reduce_sum<8>(g.thread_rank()); "
                                  "y = ceil_div(vec, 2); /* to_float(x) */ }"),

@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 #include <ranges>
+#include <set>
 #include <sstream>
 #include <utility>
 
@@ -25,7 +26,6 @@
 #include "evaluator/compiler/prelude_names.h"
 #include "evaluator/compiler/pytorch_check.h"
 #include "evaluator/compiler/split_failure.h"
-#include "evaluator/recorder/core/atomics.h"
 #include "evaluator/recorder/toolchain/host_part.h"
 #include "evaluator/source/device_source.h"
 #include "evaluator/source/host_fragments.h"
@@ -306,7 +306,6 @@ class RecordingCompiler::Job {
     compiled_.device_source = unit_.text + OptionLinesOf(request_.text) +
                               (source->asserts_disabled ? "\n// nvcc-options: -DNDEBUG" : "");
     compiled_.device_kernels = unit_.kernels;
-    compiled_.atomics = CudaMayUseAtomics(unit_.text);
     NameAsTheAuthorDoes();
     return std::nullopt;
   }
@@ -337,11 +336,10 @@ class RecordingCompiler::Job {
   // Returns NVRTC's error if an extension needs the prelude. Macros rename the author's uses and
   // definitions alike, so only the prelude's own definitions are out of reach.
   [[nodiscard]] std::optional<CompileError> ErrorWithoutPrelude() const {
-    // An exported solution has a copy of the prelude behind this macro.
-    if (form_ != CandidateForm::kModelNew ||
-        request_.text.find("#ifdef WARPSMITH_HAS_PRELUDE") != std::string::npos)
-      return std::nullopt;
-    const std::vector<std::string> names = CalledPreludeNames(unit_.text);
+    if (form_ != CandidateForm::kModelNew) return std::nullopt;
+    std::vector<std::string> names = CalledPreludeNames(unit_.text);
+    const std::set<std::string> copied = NamesInFallbackBranches(request_.text);
+    std::erase_if(names, [&](const std::string& name) { return copied.contains(name); });
     DeviceCompiler* const nvrtc = request_.device_kind == DeviceKind::kCuda
                                       ? compiler_.device_.get()
                                       : compiler_.options_.gpu_compiler.get();

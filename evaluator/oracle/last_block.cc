@@ -5,6 +5,7 @@
 #include <variant>
 #include <vector>
 
+
 namespace warpsmith {
 namespace {
 
@@ -40,7 +41,7 @@ CaseBounds BoundsAround(const Task& task, const Values& native, bool tf32) {
 
 std::optional<Ending> VerifyLastBlock(Bench& bench, const Case& judged, ResolvedPlan plan) {
   if (plan.launches.empty() || !IsKernelLaunch(plan.launches.back()) ||
-      bench.plans.CodeOf(plan).atomics)
+      bench.plans.CodeOf(plan).kernels[static_cast<size_t>(plan.launches.back().kernel)].atomics)
     return std::nullopt;
   const auto listed = bench.known.Bounds(0);
   if (!listed) return Ending(InfrastructureFrom(listed.error()));

@@ -56,9 +56,8 @@ void AnswerRecordings() {
   task.outputs = {{.name = "y", .shape = {"n"}}};
   // With atomics, a check has only the recorded steps and no snapshots.
   const CompiledCandidate compiled{
-      .kernels = {{.name = "step", .parameters = {ParameterType::kPointer}}},
-      .form = CandidateForm::kLauncher,
-      .atomics = true};
+      .kernels = {{.name = "step", .parameters = {ParameterType::kPointer}, .atomics = true}},
+      .form = CandidateForm::kLauncher};
   const RecordRequest request = MakeRecordRequest(task, {{"n", 64}}, LikeAnH200()).value();
   std::cout << RequestLine(request) << std::flush;
   for (std::string line; std::getline(std::cin, line);) {

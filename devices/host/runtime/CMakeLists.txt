@@ -86,7 +86,7 @@ execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-file-name=plugin
 set(plugin_output)
 if(EXISTS ${plugin}/include/gcc-plugin.h)
   set(plugin_output ${share}/runtime/gcc_plugin.so)
-  set(plugin_sources gcc_accesses.cc gcc_memory_checks.cc gcc_plugin.cc gcc_pointer_origin.cc gcc_points.cc gcc_racecheck.cc
+  set(plugin_sources gcc_accesses.cc gcc_atomics.cc gcc_memory_checks.cc gcc_plugin.cc gcc_pointer_origin.cc gcc_points.cc gcc_racecheck.cc
                      gcc_simd_analysis.cc gcc_simd_builder.cc gcc_simd_control.cc gcc_simd_lowering.cc
                      gcc_simd_statements.cc gcc_vectorizer.cc gcc_work_counts.cc)
   set(plugin_objects)

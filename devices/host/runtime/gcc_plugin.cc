@@ -28,6 +28,7 @@
 #include <plugin-version.h>
 // clang-format on
 
+#include "devices/host/runtime/gcc_atomics.h"
 #include "devices/host/runtime/gcc_memory_checks.h"
 #include "devices/host/runtime/gcc_pointer_origin.h"
 #include "devices/host/runtime/gcc_points.h"
@@ -164,6 +165,7 @@ int plugin_init(plugin_name_args* plugin, plugin_gcc_version* version) {
     RegisterRacecheck(plugin->base_name);
     return 0;
   }
+  warpsmith::host::RegisterAtomicsReport(plugin->base_name);
   RegisterVectorizer(plugin->base_name);
   if (plugin->argc == 1 && strcmp(plugin->argv[0].key, "count") == 0)
     RegisterWorkCounts(plugin->base_name);

@@ -7,8 +7,7 @@
 //   arguments.
 //
 // A launcher's inputs, and a synchronous copy from pageable memory, count as complete on all
-// streams. Concurrent kernels may change the same byte if the source has any atomic or inline
-// assembly.
+// streams. Concurrent kernels may change the same byte if both have an atomic operation.
 #include "evaluator/recorder/core/stream_hazards.h"
 
 #include <fmt/format.h>
@@ -246,7 +245,11 @@ Reordering StreamHazards::Reversing(const AccessPair& pair) const {
     (early ? order.steps : delayed).push_back(index);
   }
   order.pair_at = order.steps.size() - 1;
-  if (!compiled_.atomics) order.shared = SharedBuffers(first, second);
+  const auto has_atomics = [&](const IssuedStep& step) {
+    return step.recorded->kind == StepKind::kLaunch &&
+           compiled_.kernels[static_cast<size_t>(step.recorded->kernel)].atomics;
+  };
+  if (!has_atomics(first) || !has_atomics(second)) order.shared = SharedBuffers(first, second);
   order.steps.insert(order.steps.end(), delayed.begin(), delayed.end());
   return order;
 }

@@ -113,7 +113,7 @@ TEST_F(RecordedStreams, TakesSnapshotsAroundConcurrentKernelsWithoutAtomics) {
   ASSERT_EQ(check.plan.launches.size(), 5U);
   for (size_t i = 0; i < kSnapshots; ++i)
     EXPECT_EQ(check.plan.launches[2 * i].arguments[0].buffer, static_cast<int32_t>(2 + i));
-  compiled.atomics = true;
+  compiled.kernels.front().atomics = true;
   EXPECT_EQ(Orders().at(0).snapshot_bytes, 0U);
 }
 

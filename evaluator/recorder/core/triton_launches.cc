@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <cstdint>
 #include <limits>
@@ -16,7 +17,6 @@
 #include "common/model/tasks/plan.h"
 #include "evaluator/recorder/core/address_map.h"
 #include "evaluator/recorder/core/allocation_addresses.h"
-#include "evaluator/recorder/core/atomics.h"
 #include "evaluator/recorder/core/recorded_steps.h"
 #include "evaluator/recorder/core/tunings.h"
 
@@ -79,6 +79,13 @@ Outcome AtLaunch(Outcome outcome, const RecordedStep& step, const std::string& k
   return outcome;
 }
 
+// The IR holds the kernel and the functions that it calls. A name in it cannot contain a space.
+bool HasAtomicOperation(const TritonKernel& kernel) {
+  return std::ranges::any_of(
+      std::array{"tt.atomic_rmw ", "tt.atomic_cas ", "tt.descriptor_reduce "},
+      [&](std::string_view name) { return kernel.ir.find(name) != std::string::npos; });
+}
+
 class TritonLinker {
  public:
   TritonLinker(Recording& recording, const RecordRequest& request,
@@ -91,8 +98,7 @@ class TritonLinker {
               .architecture = candidate.architecture,
               .kernels = candidate.kernels,
               .form = candidate.form,
-              .variables = candidate.variables,
-              .atomics = candidate.atomics} {}
+              .variables = candidate.variables} {}
 
   std::variant<CompiledCandidate, Outcome> Run() {
     for (RecordedStep& step : AllSteps(recording_)) {
@@ -110,8 +116,6 @@ class TritonLinker {
     const auto is_skipped = [&](const RecordedStep& step) { return IsSkipped(step); };
     std::erase_if(recording_.steps, is_skipped);
     for (RecordedCall& call : recording_.later_calls) std::erase_if(call.steps, is_skipped);
-    for (const TritonKernel& kernel : recording_.triton_kernels)
-      code_.atomics = code_.atomics || TritonMayUseAtomics(kernel.ir);
     recording_.triton_kernels.clear();
     return std::move(code_);
   }
@@ -150,6 +154,8 @@ class TritonLinker {
                     TritonLayout layout) {
     KernelInfo& kernel = code_.kernels.emplace_back(module.kernels.front());
     if (step.tuning >= 0) kernel.name = TunedKernelName(kernel.name, ConfigsOf(step)[step.config]);
+    kernel.atomics =
+        HasAtomicOperation(recording_.triton_kernels[static_cast<size_t>(step.kernel)]);
     layout.module = static_cast<uint32_t>(code_.modules.size());
     kernel.triton = std::move(layout);
     code_.modules.push_back(module.modules.front());
