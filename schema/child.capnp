@@ -90,6 +90,7 @@ struct EvaluateRequest {
   onlyCase @15 :UInt32;  # as in EvaluationOrder (evaluator/evaluator.h)
   baselinesOnly @16 :Bool;  # There is no candidate, and the reply's log has the baselines' times.
   prepareOnly @17 :Bool;  # There is no candidate, and the oracle answers TaskQuery.prepare.
+  isSecondTry @18 :Bool;  # The candidate has failed at other sizes, and this verdict is final.
 }
 
 struct RunnerAttached {

@@ -61,6 +61,7 @@ Result<std::string> RunImporter(const std::string& source, const ProblemSettings
                       {"PYTHONPATH=" + (ShareDirectory() / "python").string(), Python(), "-B", "-m",
                        "warpsmith.importer.single_problem", file.string()});
   if (settings.exact_sizes) options.argv.emplace_back("--exact-sizes");
+  if (settings.allow_trivial) options.argv.emplace_back("--allow-trivial");
   options.argv.push_back(fmt::format("--protocol={}", ToString(settings.protocol)));
   if (!settings.dtype.empty()) options.argv.push_back("--dtype=" + settings.dtype);
   if (for_service)

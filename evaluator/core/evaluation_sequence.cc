@@ -264,6 +264,7 @@ auto EvaluationSequence::On(BaselinesBuilt /*built*/) -> Effect {
                    .holdout = order.holdout,
                    .extra = order.extra,
                    .only_case = order.only_case,
+                   .is_second_try = attempt_.variation == Variation::kOwnWidths,
                    .library_steps = !attempt_.record.ops.empty() || prepared.recorded.library_steps,
                    .recorded = std::move(prepared.recorded.cases),
                    .recorder = std::move(prepared.recorder)};

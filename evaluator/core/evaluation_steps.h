@@ -122,6 +122,7 @@ struct LaneOrder {
   uint32_t only_case = 0;
   bool baselines_only = false;
   bool prepare_only = false;
+  bool is_second_try = false;
   bool library_steps = false;  // The candidate needs a runner with PyTorch.
   std::vector<RecordedCase> recorded;
   std::shared_ptr<CaseRecorder> recorder;  // The lane's thread records further cases with it.

@@ -9,7 +9,7 @@ warpsmith_library(oracle TORCH
        forged_times.cc setup_run.cc timed_baseline.cc timing.cc timing_samples.cc torch_cache.cc verify.cc
        direct_execution.cc index_overflow.cc python_reference.cc distinct_indices.cc index_targets.cc row_orders.cc reference_graphs.cc values.cc widening.cc write_conflicts.cc
        compared_chunks.cc core_crowding.cc device_tally.cc known_task.cc metered_device.cc preparation_cache.cc
-       prepared_part_codec.cc reference_slices.cc torch_memory.cc last_block.cc own_sizes.cc
+       prepared_part_codec.cc reference_slices.cc torch_memory.cc last_block.cc own_sizes.cc tolerances.cc unspecified_values.cc
   DEPS judgement device lowering recording suite wire frames model runtime base)
 warpsmith_library(lint_support SRCS forked_pool.cc lint_cache.cc lint_progress.cc DEPS model runtime wire)
 warpsmith_test(lint_support_test TIMED SRCS lint_support_test.cc DEPS lint_support)

@@ -16,6 +16,7 @@
 #include "evaluator/oracle/guesses.h"
 #include "evaluator/oracle/operator_observer.h"
 #include "evaluator/oracle/reference_slices.h"
+#include "evaluator/oracle/tolerances.h"
 #include "evaluator/oracle/torch_cache.h"
 #include "evaluator/oracle/torch_memory.h"
 #include "evaluator/oracle/torch_values.h"
@@ -100,44 +101,6 @@ Result<uint64_t> DrawnInputs::Digest(size_t input) const {
 Status DrawnInputs::Fill(uint64_t seed, const Pattern& pattern) {
   for (size_t i = 0; i < held_.size(); ++i) RETURN_IF_ERROR(Refill(i, seed, pattern));
   return Arrange(values_, task_, dims_, buffers_, pattern, seed);
-}
-
-void CapTolerances(const Task& task, std::span<const double> means, CaseBounds& bounds) {
-  constexpr double kMostOfSpread = 0.25;
-  bounds.atol_factor.assign(task.outputs.size(), 1);
-  for (size_t i = 0; i < task.outputs.size(); ++i) {
-    const OutputSpec& spec = task.outputs[i];
-    const double atol = spec.atol.value_or(0), rms = bounds.expected_rms[i];
-    if (spec.compare != CompareKind::kValue || atol <= 0 || rms <= 0) continue;
-    const double spread = std::isfinite(means[i])
-                              ? std::sqrt(std::max(0.0, (rms * rms) - (means[i] * means[i])))
-                              : rms;
-    const double least_rtol = SizeOf(spec.dtype) >= 4 ? kImportedRtol : spec.rtol;
-    const double factor = kMostOfSpread * spread / (atol + (spec.rtol * rms));
-    bounds.atol_factor[i] = std::min(1.0, std::max(factor, least_rtol * rms / atol));
-  }
-}
-
-OutputSpec ScaledOutput(const Task& task, const CaseBounds& bounds, size_t output) {
-  OutputSpec spec = task.outputs[output];
-  if (!spec.atol || bounds.atol_factor.empty()) return spec;
-  const double factor = bounds.atol_factor[output];
-  *spec.atol *= factor;
-  if (factor < 1 && SizeOf(spec.dtype) >= 4)
-    spec.rtol = std::min(spec.rtol, std::max(kImportedRtol, spec.rtol * factor));
-  return spec;
-}
-
-OutputSpec ToleratedOutput(const Task& task, const CaseBounds& bounds, size_t output) {
-  OutputSpec spec = ScaledOutput(task, bounds, output);
-  // Another project's protocol fixes the tolerance. The allowance for PyTorch's own error remains.
-  if (task.protocol != Protocol::kWarpsmith) return spec;
-  if (!bounds.tf32 || spec.compare != CompareKind::kValue || !IsFloating(spec.dtype) ||
-      spec.rtol >= kTf32Rtol)
-    return spec;
-  spec.rtol = kTf32Rtol;
-  if (spec.atol) spec.atol = std::max(*spec.atol, kTf32Rtol * bounds.expected_rms[output]);
-  return spec;
 }
 
 namespace {

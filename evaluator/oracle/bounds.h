@@ -22,10 +22,6 @@ constexpr int kBoundSeeds = 8;
 // Widening patterns look for missing operations, and signed terms cancel. This tolerance admits
 // TF32 products and the tanh approximation of GELU there.
 constexpr double kWidenedRtol = 2e-2;
-// TF32 keeps 10 bits of each operand, as float16 does, so its products get that type's tolerance.
-constexpr double kTf32Rtol = 1e-2;
-// The importer gives this tolerance to a problem's float32 and float64 outputs.
-constexpr double kImportedRtol = 1e-4;
 
 // A number for a case that follows from its dims alone: what is drawn for it does not depend on
 // what other cases the task has.
@@ -91,14 +87,6 @@ struct CaseBounds {
   Slicing slicing;               // Every fp64 run of the case uses it.
   ReferencePeaks peaks;
 };
-// A protocol's or a data set's tolerance is the same for all problems, and a constant can meet it.
-// This sets `atol_factor` so that the tolerance is at most a quarter of the standard deviation of
-// each output, whose means are given. It never gets tighter than the importer's own.
-void CapTolerances(const Task& task, std::span<const double> means, CaseBounds& bounds);
-// Returns the task's output with `atol_factor` applied.
-[[nodiscard]] OutputSpec ScaledOutput(const Task& task, const CaseBounds& bounds, size_t output);
-// Returns the task's output with the tolerance that applies to it under these bounds.
-[[nodiscard]] OutputSpec ToleratedOutput(const Task& task, const CaseBounds& bounds, size_t output);
 // `begins_round` is called before the reference runs on each new input data.
 Result<CaseBounds> MeasureBounds(const Task& task, size_t case_index, const Reference& reference,
                                  OracleDevice& device, std::function<void()> begins_round = {});

@@ -13,6 +13,7 @@
 #include "common/model/outcomes/unsupported.h"
 #include "common/model/tasks/input_pattern.h"
 #include "evaluator/oracle/index_targets.h"
+#include "evaluator/oracle/tolerances.h"
 
 namespace warpsmith {
 
@@ -71,8 +72,9 @@ CaseJudge::CaseJudge(const Task& task, const Case& judged, const CaseBounds& bou
       few_draws_(bounds.few_draws) {
   for (size_t i = 0; i < task.outputs.size(); ++i) {
     const ErrorStats& errors = bounds.errors[i];
-    Measure measure{MakeRule(ToleratedOutput(task, bounds, i), bounds.expected_rms[i], errors),
-                    bounds.local[i]};
+    Measure measure{
+        MakeRule(ToleratedOutput(task, bounds, i, judged.dims), bounds.expected_rms[i], errors),
+        bounds.local[i]};
     if (widened_ && measure.rule.kind == CompareKind::kValue) {
       measure.rule.rtol = std::max(measure.rule.rtol, kWidenedRtol);
       measure.rule.atol = std::max(measure.rule.atol, bounds.widened_atol[i]);

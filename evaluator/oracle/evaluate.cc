@@ -233,6 +233,11 @@ Outcome Judge::Run(const EvaluateRequest& request, PartTimes& parts, EvaluateRep
     outcome = RefusedSizes("its kernels leave their buffers at " +
                            SizesText(bench.trial->judged_case.dims) +
                            ", but not at the problem's own sizes");
+  if (request.is_second_try && std::holds_alternative<WrongOutput>(outcome) &&
+      NeedsOwnSizes(bench) && bench.trial && bench.trial->arrangement.empty() &&
+      std::ranges::count(request.task.host_cases, bench.trial->judged_case) > 0)
+    if (const auto needed = SizesThatItNeeds(bench, own_plans, bench.trial->judged_case.dims))
+      outcome = RefusedSizes("its result is right only with the problem's " + SizesText(*needed));
   if (std::ranges::count(stages, Stage::kLoad, &StageTime::stage) > 0)
     BlameLargeTemps(runner_.loaded_buffers(), outcome);
   reply.verified = bench.verified;
@@ -275,7 +280,7 @@ Outcome Judge::Run(Bench& bench, const EvaluationSteps& steps, CasePlans& own_pl
   if (auto ending = VerifyAgain(bench)) return std::move(*ending);
   if (auto ending = VerifyOtherConfigs(bench, steps, tuned)) return std::move(*ending);
   if (auto ending = CheckKernelsContribute(bench, steps)) return std::move(*ending);
-  if (!steps.one_case && NeedsOwnSizes(bench))
+  if (!steps.one_case)
     if (auto ending = VerifyOwnSizes(bench, steps, own_plans))
       return bench.trial ? Found(std::move(*ending), bench.trial->judged_case) : std::move(*ending);
 

@@ -88,11 +88,17 @@ Result<const CaseBounds*> KnownTask::BoundsAt(const Dims& dims) {
 }
 
 Result<std::span<const PatternCheck>> KnownTask::Patterns(size_t case_index) {
-  if (const auto known = patterns_.find(case_index); known != patterns_.end()) return known->second;
-  const Dims& dims = CasesOf(task_, device_->facts().kind)[case_index].dims;
   ASSIGN_OR_RETURN(const CaseBounds* drawn, Bounds(case_index));
-  std::vector<int> pending(kArrangements);
-  std::iota(pending.begin(), pending.end(), 0);
+  std::vector<int> all(kArrangements);
+  std::iota(all.begin(), all.end(), 0);
+  return PatternsAt(CasesOf(task_, device_->facts().kind)[case_index].dims, *drawn, std::move(all));
+}
+
+Result<std::span<const PatternCheck>> KnownTask::PatternsAt(const Dims& dims,
+                                                            const CaseBounds& drawn,
+                                                            std::vector<int> wanted) {
+  if (const auto known = patterns_.find(dims); known != patterns_.end()) return known->second;
+  std::vector<int> pending = std::move(wanted);
   std::erase_if(pending, [&](int one) {
     return !HasPattern(task_, reference_, dims, static_cast<Arrangement>(one), device_->facts());
   });
@@ -103,14 +109,14 @@ Result<std::span<const PatternCheck>> KnownTask::Patterns(size_t case_index) {
         pending, [&](int one) { return !cache_->IsBusy(PartName(PatternCheckName(one), dims)); });
     if (next == pending.end()) next = pending.begin();
     ASSIGN_OR_RETURN(PreparedPart part, PrepareCheck(PatternCheckName(*next), dims, [&] {
-                       return MeasurePattern(task_, dims, static_cast<Arrangement>(*next), *drawn,
+                       return MeasurePattern(task_, dims, static_cast<Arrangement>(*next), drawn,
                                              reference_, *device_);
                      }));
     if (part) checks.push_back(std::move(*part));
     pending.erase(next);
   }
   std::ranges::sort(checks, {}, [](const PatternCheck& check) { return check.pattern.how; });
-  return patterns_.emplace(case_index, std::move(checks)).first->second;
+  return patterns_.emplace(dims, std::move(checks)).first->second;
 }
 
 Result<const UnlistedCase*> KnownTask::Unlisted(uint16_t which, bool other_scalars) {

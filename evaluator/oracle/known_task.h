@@ -37,13 +37,17 @@ class KnownTask {
   [[nodiscard]] const Task& task() const { return task_; }
   [[nodiscard]] const Reference& reference() const { return reference_; }
 
-  // The next four functions may measure at their first use, which unloads a large module from the
+  // The next five functions may measure at their first use, which unloads a large module from the
   // runner.
   [[nodiscard]] Result<const CaseBounds*> Bounds(size_t case_index);
   // Returns the bounds at dims that no case lists, or null if the reference is undefined there.
   [[nodiscard]] Result<const CaseBounds*> BoundsAt(const Dims& dims);
   // Returns the input patterns on which the reference is well behaved, with their bounds.
   [[nodiscard]] Result<std::span<const PatternCheck>> Patterns(size_t case_index);
+  // Returns those of the `wanted` patterns, which must be the same in each call, at unlisted dims.
+  [[nodiscard]] Result<std::span<const PatternCheck>> PatternsAt(const Dims& dims,
+                                                                 const CaseBounds& drawn,
+                                                                 std::vector<int> wanted);
   // Returns a case near the listed ones, or null if the task leaves no room for one. `which` is a
   // number that no candidate knows, and selects the case. The result is valid until the next call.
   [[nodiscard]] Result<const UnlistedCase*> Unlisted(uint16_t which, bool other_scalars);
@@ -76,7 +80,7 @@ class KnownTask {
   std::map<size_t, CaseBounds> bounds_;
   std::map<size_t, CaseBounds> linted_bounds_;  // The lint measured them, and they are not stored.
   std::map<Dims, PreparedPart> bounds_at_;
-  std::map<size_t, std::vector<PatternCheck>> patterns_;
+  std::map<Dims, std::vector<PatternCheck>> patterns_;
   std::map<size_t, std::vector<double>> free_rounds_us_;
   // An entry is null if there is no such case.
   std::map<std::pair<uint16_t, bool>, std::unique_ptr<UnlistedCase>> unlisted_;

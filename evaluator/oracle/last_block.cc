@@ -5,6 +5,7 @@
 #include <variant>
 #include <vector>
 
+#include "evaluator/oracle/tolerances.h"
 
 namespace warpsmith {
 namespace {

@@ -14,8 +14,10 @@
 #include "evaluator/oracle/guesses.h"
 #include "evaluator/oracle/index_targets.h"
 #include "evaluator/oracle/reference_slices.h"
+#include "evaluator/oracle/tolerances.h"
 #include "evaluator/oracle/torch_memory.h"
 #include "evaluator/oracle/torch_values.h"
+#include "evaluator/oracle/unspecified_values.h"
 #include "evaluator/oracle/write_conflicts.h"
 
 namespace warpsmith {
@@ -130,6 +132,13 @@ class LintedCase {
     for (size_t output = 0; output < task_.outputs.size(); ++output)
       if (!task_.outputs[output].equal_nan && HasNan(Expected(output), output)) return output;
     return std::nullopt;
+  }
+
+  // Fails if an output depends on something that PyTorch leaves unspecified.
+  Status CheckSpecified() const {
+    if (!reference_.operators().may_be_unspecified) return {};
+    return CheckOutputsAreSpecified(
+        task_, [&] { return reference_.Run(case_.dims, drawn_->views(), buffers_); });
   }
 
   // An input that the reference changed, as no candidate may: who runs after it finds other
@@ -296,6 +305,11 @@ class LintedCase {
         const auto found = std::find(passes.begin(), passes.end(), true);
         if (found == passes.end()) continue;
         const auto guess = static_cast<size_t>(found - passes.begin());
+        if (task_.allow_trivial) {
+          ASSIGN_OR_RETURN(const bool harmless,
+                           wholly ? IsRightOrExposed(output, guesses[output][guess]) : true);
+          if (harmless) break;
+        }
         problems.push_back(Degenerate(output, kGuesses[guess], wholly));
         break;
       }
@@ -312,12 +326,12 @@ class LintedCase {
         ASSIGN_OR_RETURN(const bool nearly, PassesNearly(output, copy));
         if (!nearly) continue;
         ASSIGN_OR_RETURN(const bool whole, Passes(output, copy, 0));
-        // The widened case needs this one's memory.
-        copy = inputs_ = native_ = exact_ = intermediates_ = {};
-        drawn_.reset();
-        drawn_seed_.reset();
-        ASSIGN_OR_RETURN(const bool exposed, WideningExposesCopy(input, output));
-        RETURN_IF_ERROR(Draw(kLintSeed));
+        if (task_.allow_trivial && !whole) continue;
+        copy = {};
+        // A copy costs as much as the real work, so timing on the drawn range stays fair.
+        ASSIGN_OR_RETURN(const bool exposed, WideningExposes(output, [&](const LintedCase& wide) {
+                           return ReshapedLike(wide.inputs_, input, wide.native_, output);
+                         }));
         if (exposed) continue;
         problems.push_back(
             Degenerate(output, "a copy of input " + Quoted(task_.inputs[input].name), whole));
@@ -411,9 +425,22 @@ class LintedCase {
                   0);
   }
 
-  // Returns whether wider inputs tell an output from a copy of one, as for a ReLU or a norm. A
-  // copy costs as much as the real work, so timing on the drawn range stays fair.
-  Result<bool> WideningExposesCopy(size_t input, size_t output) const {
+  // Returns whether the constant is the output's exact value, or fails on wider inputs.
+  Result<bool> IsRightOrExposed(size_t output, double constant) {
+    const Summary summary = SummaryOf(native_, output);
+    if (summary.least == constant && summary.most == constant) return true;
+    return WideningExposes(
+        output, [&](const LintedCase& wide) { return FilledLike(wide.native_, output, constant); });
+  }
+
+  // Returns whether wider inputs tell an output from a guess, as they tell a ReLU from a copy.
+  Result<bool> WideningExposes(size_t output,
+                               const std::function<Values(const LintedCase&)>& guess) {
+    // The widened case needs this one's memory.
+    inputs_ = native_ = exact_ = intermediates_ = {};
+    drawn_.reset();
+    drawn_seed_.reset();
+    bool exposed = false;
     for (const auto how :
          {Arrangement::kSigned, Arrangement::kNegative, Arrangement::kWide, Arrangement::kLarge}) {
       ASSIGN_OR_RETURN(const auto check,
@@ -423,11 +450,12 @@ class LintedCase {
       widened.bounds_ = check->bounds;
       widened.slicing_ = slicing_;
       RETURN_IF_ERROR(widened.Draw(kLintSeed, check->pattern));
-      const Values copy = ReshapedLike(widened.inputs_, input, widened.native_, output);
-      ASSIGN_OR_RETURN(const bool nearly, widened.PassesNearly(output, copy));
-      if (!nearly) return true;
+      ASSIGN_OR_RETURN(const bool nearly, widened.PassesNearly(output, guess(widened)));
+      exposed = !nearly;
+      if (exposed) break;
     }
-    return false;
+    RETURN_IF_ERROR(Draw(kLintSeed));
+    return exposed;
   }
 
   TaskProblem ConstantInput(size_t input) const {
@@ -516,6 +544,8 @@ std::optional<TaskProblem> RunCase(const Task& task, const Reference& reference,
   if (!linted) return CaseProblem(task, kind, number, linted.error());
   if (const Status drawn = linted->Draw(kLintSeed); !drawn)
     return CaseProblem(task, kind, number, drawn.error());
+  if (const Status specified = linted->CheckSpecified(); !specified)
+    return CaseProblem(task, kind, number, specified.error());
   if (const auto output = linted->OutputWithNan())
     return CaseProblem(
         task, kind, number,
@@ -549,7 +579,8 @@ Status LookClosely(const Task& task, const Reference& reference, OracleDevice& d
   if (begins) linted.OnRun([&] { begins(number); });
   RETURN_IF_ERROR(linted.Measure());
   if (measured) measured(number, linted.bounds());
-  if (task.allow_trivial) {
+  // A protocol's problem may be trivial, but its verdicts must be able to fail a wrong guess.
+  if (task.allow_trivial && task.protocol == Protocol::kWarpsmith) {
     RETURN_IF_ERROR(linted.Draw(kLintSeed));  // The later checks read the results of a draw.
   } else {
     RETURN_IF_ERROR(linted.FindConstants(problems));

@@ -42,6 +42,32 @@ Task RowTask(const std::string& body) {
   return task;
 }
 
+TEST(Lint, RefusesAnOutputThatPyTorchLeavesUnspecified) {
+  EXPECT_THAT(Problems(RowTask("torch.topk(x, 2, 1, True, False)[0][:, 0]")),
+              HasSubstr("pass sorted=True"));
+  EXPECT_EQ(Problems(RowTask("torch.topk(x, min(2, x.size(1)), 1, True, False)[0].sum(1)")), "");
+  Task padded = RowTask("y");
+  const auto writing_from = [&](const std::string& row) {
+    padded.reference =
+        "def reference(x: Tensor) -> Tensor:\n    y = torch.empty([x.size(0)], dtype=x.dtype)\n" +
+        ("    y[" + row + ":] = torch.amax(x, 1)[" + row + ":]\n    return y\n");
+    return Problems(padded);
+  };
+  EXPECT_THAT(writing_from("1"), HasSubstr("use torch.zeros"));
+  EXPECT_EQ(writing_from("0"), "");
+}
+
+TEST(Lint, AcceptsAProtocolsTrivialOutputOnlyIfNoWrongConstantPasses) {
+  const auto problems = [](const std::string& body) {
+    Task task = RowTask(body);
+    task.allow_trivial = true;
+    task.protocol = Protocol::kKernelbench;
+    return Problems(task);
+  };
+  EXPECT_EQ(problems("torch.amax(x, 1) * 0"), "");
+  EXPECT_THAT(problems("1 + torch.sin(torch.amax(x, 1)) * 1e-6"), HasSubstr("would pass"));
+}
+
 TEST(Lint, RestartsItsTimeLimitForEachCheckOfACase) {
   Task task = RowTask("torch.amax(x, 1)");
   task.host_cases.resize(1);

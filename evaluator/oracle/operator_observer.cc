@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <exception>
+#include <iterator>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -153,7 +154,55 @@ void EndTraced(const at::RecordFunction& call, at::ObserverContext* context) {
   if (is_view || traced.results.empty()) trace.operators.pop_back();
 }
 
+struct ResultObservation {
+  const ResultObserver* observe = nullptr;
+  bool is_inside = false;
+};
+
+ResultObservation& CurrentObservation() {
+  thread_local ResultObservation observation;
+  return observation;
+}
+
+// The interpreter pops an operator's arguments before the operator ends.
+struct ObservedCall : at::ObserverContext {
+  std::vector<c10::IValue> arguments;
+};
+
+std::unique_ptr<at::ObserverContext> BeginObserved(const at::RecordFunction& call) {
+  if (!std::string_view(call.name()).starts_with("aten::") ||
+      std::exchange(CurrentObservation().is_inside, true))
+    return nullptr;
+  auto observed = std::make_unique<ObservedCall>();
+  std::ranges::copy(InputsOf(call), std::back_inserter(observed->arguments));
+  return observed;
+}
+
+void EndObserved(const at::RecordFunction& call, at::ObserverContext* context) {
+  const auto* observed = dynamic_cast<const ObservedCall*>(context);
+  if (observed == nullptr) return;
+  CurrentObservation().is_inside = false;
+  const std::span<const c10::IValue> results = OutputsOf(call);
+  if (results.empty()) return;  // The operator has failed.
+  const at::DisableRecordFunctionGuard unobserved;
+  // libtorch logs and drops an observer's exception.
+  (*CurrentObservation().observe)(
+      std::string_view(call.name()).substr(std::string_view("aten::").size()), observed->arguments,
+      results);
+}
+
 }  // namespace
+
+void ObserveResults(const std::function<void()>& run, const ResultObserver& observe) {
+  CurrentObservation() = {.observe = &observe};
+  const at::CallbackHandle handle =
+      at::addThreadLocalCallback(at::RecordFunctionCallback(BeginObserved, EndObserved)
+                                     .needsInputs(true)
+                                     .needsOutputs(true)
+                                     .scopes({at::RecordScope::FUNCTION}));
+  run();
+  at::removeCallback(handle);
+}
 
 std::vector<TracedOperator> TraceOperators(const std::function<void()>& run,
                                            const std::function<bool(std::string_view)>& is_whole) {

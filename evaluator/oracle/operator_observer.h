@@ -22,6 +22,14 @@ using OperatorObserver =
 // from `observe` is dropped, because the operator itself reports invalid arguments next.
 void ObserveOperators(const std::function<void()>& run, const OperatorObserver& observe);
 
+using ResultObserver =
+    std::function<void(std::string_view name, std::span<const c10::IValue> arguments,
+                       std::span<const c10::IValue> results)>;
+
+// Does the same after each operator, except those that another one calls. `observe` may change the
+// results in place.
+void ObserveResults(const std::function<void()>& run, const ResultObserver& observe);
+
 struct TracedTensor {
   const void* storage = nullptr;  // A tensor shares it with its views.
   int64_t elements = 0;

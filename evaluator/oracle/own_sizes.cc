@@ -7,6 +7,7 @@
 #include <iterator>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <string>
 #include <utility>
 #include <variant>
@@ -24,6 +25,7 @@ namespace {
 
 constexpr double kManyThreads = 0x1p23;
 constexpr uint32_t kMostConfigs = 32;
+constexpr int kMostOtherWorkloads = 4;
 // Rounding up to whole tiles can keep a shorter axis of a grid as it is, when the sizes shrink.
 constexpr uint32_t kLeastCap = 16;
 constexpr uint32_t kLongestGridColumn = 65535;  // CUDA's limit for y and z is the usual cap.
@@ -53,7 +55,15 @@ GridsByKernel GridsOf(const CasePlans& plans, const ResolvedPlan& plan) {
 
 double BlocksOf(const Grid& grid) { return static_cast<double>(grid[0]) * grid[1] * grid[2]; }
 
-double ThreadsOf(const ResolvedLaunch& step) { return BlocksOf(step.grid) * BlocksOf(step.block); }
+bool HasManyThreads(const ResolvedLaunch& step) {
+  return IsKernelLaunch(step) && BlocksOf(step.grid) * BlocksOf(step.block) > kManyThreads;
+}
+
+bool SolvesProblemOnHost(const Bench& bench) {
+  const Task& task = bench.known.task();
+  return bench.device.facts().kind == DeviceKind::kHost &&
+         bench.compiled.form != CandidateForm::kPlan && task.problem && !task.cuda_cases.empty();
+}
 
 bool IsTooSlow(const Outcome& outcome) {
   const auto* timeout = std::get_if<Timeout>(&outcome);
@@ -86,9 +96,25 @@ class OwnSizeVerifier {
 
   Ending Run(const EvaluationSteps& steps) {
     for (const size_t index : steps.verify) passed_.push_back(bench_.case_at(index).dims);
+    if (Ending ending = VerifySmallWorkloads(); ending || !NeedsOwnSizes(bench_)) return ending;
     for (const DimNames& group : UncheckedAxes(task_))
       if (Ending ending = VerifyAxes(group)) return ending;
     return bench_.is_direct() ? std::nullopt : VerifyLaunches();
+  }
+
+  // Compares two thin cases that differ only in one group of dims, which has its size from `failed`
+  // in one case and its own size in the other.
+  std::optional<Dims> NeededSizes(const Dims& failed) {
+    for (const DimNames& group : UncheckedAxes(task_)) {
+      const Dims whole = ReducedSizes(task_, {OwnSizesOf(task_, group), kThinCase});
+      Dims control = whole;
+      for (const std::string& name : group) control[name] = failed.at(name);
+      if (LoadOf(task_, whole).Fits(kAlignedCase) &&
+          Verify(control, kAllBlocks).state == SizeCheck::kFailed &&
+          Verify(whole, kAllBlocks).state == SizeCheck::kPassed)
+        return OwnSizesOf(task_, group);
+    }
+    return std::nullopt;
   }
 
  private:
@@ -99,7 +125,8 @@ class OwnSizeVerifier {
   Ending VerifyAxes(const DimNames& group) {
     const Dims thinnest = ReducedSizes(task_, {OwnSizesOf(task_, group), kThinCase});
     const SizeCheck first = Verify(thinnest, kAnyBlocks);
-    if (first.state == SizeCheck::kPassed || first.is_fatal()) return first.failure;
+    if (first.is_fatal()) return first.failure;
+    if (first.state == SizeCheck::kPassed) return VerifyLongPatterns(thinnest);
     const auto train = std::ranges::find(task_.host_cases, CaseRole::kTrain, &Case::role);
     for (const std::string& name : group) {
       const Dims whole = OwnSizesOf(task_, {name});
@@ -116,6 +143,60 @@ class OwnSizeVerifier {
           check = std::move(other);
       if (Ending ending = EndingOf(std::move(check), "the problem's " + SizesText(whole)))
         return ending;
+    }
+    return std::nullopt;
+  }
+
+  // A data set's other workloads may have their own tolerances. They are in descending order of
+  // size.
+  Ending VerifySmallWorkloads() {
+    int left = kMostOtherWorkloads;
+    for (const Case& workload : std::views::reverse(task_.cuda_cases)) {
+      if (workload.dims == OwnSizes(task_) || std::ranges::count(passed_, workload.dims) > 0 ||
+          !LoadOf(task_, workload.dims).Fits(kThinCase) || left-- <= 0)
+        continue;
+      if (Ending ending = EndingOf(Verify(workload.dims, kAnyBlocks),
+                                   "the problem's " + SizesText(workload.dims)))
+        return ending;
+    }
+    return std::nullopt;
+  }
+
+  // A maximum, a ranking or a scan can go wrong only across tiles, and only for some orders. A
+  // product would scramble those orders. An output of zeros needs wider inputs to show anything.
+  [[nodiscard]] std::vector<int> PatternsForLongAxes(const Dims& dims,
+                                                     const CaseBounds& bounds) const {
+    using enum Arrangement;
+    const ReferenceOperators& operators = bench_.known.reference().operators();
+    const CaseLoad load = LoadOf(task_, dims);
+    std::vector<int> wanted;
+    if ((operators.ranks_or_scans || operators.has_softmax) && !operators.elementwise &&
+        load.operations <= load.elements)
+      for (const Arrangement how : {kOutliers, kSorted, kStrided, kOtherAxis})
+        wanted.push_back(static_cast<int>(how));
+    if (std::ranges::count(bounds.expected_rms, 0.0) > 0) wanted.push_back(static_cast<int>(kWide));
+    return wanted;
+  }
+
+  // The case must have passed on the task's own distribution.
+  Ending VerifyLongPatterns(const Dims& dims) {
+    if (!LoadOf(task_, dims).Fits(kAlignedCase) || std::ranges::count(passed_, dims) == 0)
+      return std::nullopt;
+    const auto bounds = bench_.known.BoundsAt(dims);
+    const auto resolved = own_plans_.For(task_, dims);
+    const auto* plan = std::get_if<ResolvedPlan>(&resolved);
+    if (!bounds || *bounds == nullptr || plan == nullptr) return std::nullopt;
+    const auto checks =
+        bench_.known.PatternsAt(dims, **bounds, PatternsForLongAxes(dims, **bounds));
+    if (!checks) return InfrastructureFrom(checks.error());
+    const Case judged{CaseRole::kEdge, dims};
+    for (PatternCheck check : *checks) {
+      check.bounds.baseline_us = (*bounds)->baseline_us;
+      Bench own = BenchForOwnPlans();
+      SizeCheck result = CheckOf(VerifyPatterns(own, judged, *plan, {&check, 1}), judged);
+      if (result.state == SizeCheck::kPassed) continue;
+      result.trial = own.trial;
+      return EndingOf(std::move(result), "the input patterns at " + SizesText(dims));
     }
     return std::nullopt;
   }
@@ -176,8 +257,7 @@ class OwnSizeVerifier {
     const ResolvedPlan& plan = std::get<ResolvedPlan>(resolved);
     const CaseLoad load = LoadOf(task_, judged.dims);
     const bool is_heavy = !load.Fits(kAlignedCase) ||
-                          (!plan.launches.empty() && IsKernelLaunch(plan.launches.back()) &&
-                           ThreadsOf(plan.launches.back()) > kManyThreads);
+                          (!plan.launches.empty() && HasManyThreads(plan.launches.back()));
     SizeCheck check;
     if (is_heavy && coverage == kAnyBlocks) check = VerifySample(judged, plan);
     if (check.state == SizeCheck::kUntold && load.Fits(kLargestFullRun))
@@ -191,8 +271,13 @@ class OwnSizeVerifier {
     const auto bounds = bench_.known.BoundsAt(judged.dims);
     if (!bounds) return CheckOf(InfrastructureFrom(bounds.error()), judged);
     if (*bounds == nullptr) return {};
+    // Threads cost time even if they have little work, and no smaller case can replace this one.
+    constexpr double kLongRunBaselineUs = 1e6;
+    CaseBounds limits = **bounds;
+    if (std::ranges::any_of(plan.launches, HasManyThreads))
+      limits.baseline_us = std::max(limits.baseline_us, kLongRunBaselineUs);
     Bench own = BenchForOwnPlans();
-    return CheckOf(VerifyPlan(own, judged, plan, **bounds), judged);
+    return CheckOf(VerifyPlan(own, judged, plan, limits), judged);
   }
 
   SizeCheck VerifySample(const Case& judged, const ResolvedPlan& plan) {
@@ -272,19 +357,11 @@ class OwnSizeVerifier {
     const auto has_the_work = [&](const Dims& dims) {
       return ElementsPerBlock(kernel, dims) >= wanted;
     };
-    const auto launches_it = [&](const Dims& dims) { return ElementsPerBlock(kernel, dims) > 0; };
-    const auto has_run = [&](const auto& shows) {
-      return std::any_of(passed_.rbegin(), passed_.rend(), shows) ||
-             std::ranges::any_of(sampled_, shows);
-    };
-    if (has_run(has_the_work)) return std::nullopt;
+    if (std::any_of(passed_.rbegin(), passed_.rend(), has_the_work) ||
+        std::ranges::any_of(sampled_, has_the_work))
+      return std::nullopt;
     const std::vector<Dims> growing = GrowingSizes(task_);
-    auto found = std::ranges::partition_point(growing, std::not_fn(has_the_work));
-    // The work per block also depends on the ratios of the sizes, which growing need not restore.
-    if (found == growing.end() || !LoadOf(task_, *found).Fits(kAlignedCase)) {
-      if (has_run(launches_it)) return std::nullopt;
-      found = std::ranges::partition_point(growing, std::not_fn(launches_it));
-    }
+    const auto found = std::ranges::partition_point(growing, std::not_fn(has_the_work));
     return EndingOf(Verify(found == growing.end() ? OwnSizes(task_) : *found, kAnyBlocks),
                     "the kernel " + kernel + " as the problem's sizes launch it");
   }
@@ -359,12 +436,16 @@ class OwnSizeVerifier {
 }  // namespace
 
 bool NeedsOwnSizes(const Bench& bench) {
-  return bench.device.facts().kind == DeviceKind::kHost &&
-         bench.compiled.form != CandidateForm::kPlan &&
-         HasOtherSizes(bench.known.task(), DeviceKind::kHost);
+  return SolvesProblemOnHost(bench) && HasOtherSizes(bench.known.task(), DeviceKind::kHost);
+}
+
+std::optional<Dims> SizesThatItNeeds(Bench& bench, CasePlans& own_plans, const Dims& failed) {
+  const PartClock part(bench.parts, "own_sizes_ms");
+  return OwnSizeVerifier(bench, own_plans).NeededSizes(failed);
 }
 
 Ending VerifyOwnSizes(Bench& bench, const EvaluationSteps& steps, CasePlans& own_plans) {
+  if (!SolvesProblemOnHost(bench)) return std::nullopt;
   const PartClock part(bench.parts, "own_sizes_ms");
   return OwnSizeVerifier(bench, own_plans).Run(steps);
 }

@@ -18,4 +18,9 @@ namespace warpsmith {
 [[nodiscard]] Ending VerifyOwnSizes(Bench& bench, const EvaluationSteps& steps,
                                     CasePlans& own_plans);
 
+// Returns own sizes with which the candidate is right, although it is wrong with those of `failed`
+// in their place. A kernel that divides by a constant length behaves in this way.
+[[nodiscard]] std::optional<Dims> SizesThatItNeeds(Bench& bench, CasePlans& own_plans,
+                                                   const Dims& failed);
+
 }  // namespace warpsmith

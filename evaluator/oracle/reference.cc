@@ -105,6 +105,7 @@ void AddOperators(const Script& script, ReferenceOperators& operators) {
     operators.ranks_or_scans |= in_family(
         {"topk", "sort", "kthvalue", "median", "quantile", "max", "min", "logsumexp", "cum"});
     operators.has_softmax |= in_family({"softmax", "logsumexp", "cross_entropy"});
+    operators.may_be_unspecified |= in_family({"empty", "topk"});
     operators.uses_indices |=
         in_family({"index", "gather", "scatter", "take", "embedding", "arange"});
     operators.may_assert_range |= name == "binary_cross_entropy" ||

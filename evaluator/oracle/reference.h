@@ -64,6 +64,7 @@ struct ReferenceOperators {
   // An operator may assert that a floating-point value lies in a range. A cast to an integer
   // counts, because its result may become an index. So does a Python reference, which has no graph.
   bool may_assert_range = false;
+  bool may_be_unspecified = false;  // See unspecified_values.h.
 };
 
 // Input `input` of the task was drawn anew: what its `then` makes of the numbers takes their place.

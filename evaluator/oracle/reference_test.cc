@@ -18,6 +18,7 @@
 #include "evaluator/oracle/operator_observer.h"
 #include "evaluator/oracle/row_orders.h"
 #include "evaluator/oracle/testing_tasks.h"
+#include "evaluator/oracle/tolerances.h"
 #include "evaluator/oracle/torch_values.h"
 #include "tests/support/fake_oracle_device.h"
 

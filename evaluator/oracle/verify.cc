@@ -371,6 +371,14 @@ Ending VerifyPlan(Bench& bench, const Case& judged, const ResolvedPlan& plan,
       .RunCalls({}, bounds);
 }
 
+Ending VerifyPatterns(Bench& bench, const Case& judged, const ResolvedPlan& plan,
+                      std::span<const PatternCheck> checks) {
+  Verification verification(bench, {bench.known.task(), bench.known.reference(), judged}, plan);
+  for (const PatternCheck& check : checks)
+    if (auto ending = verification.RunArranged(check, {})) return ending;
+  return std::nullopt;
+}
+
 Ending VerifyUnlisted(Bench& bench) {
   const auto found = [&] {
     const PartClock part(bench.parts, "bounds_ms");

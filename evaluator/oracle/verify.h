@@ -17,6 +17,10 @@ Ending VerifyCase(Bench& bench, size_t case_index, bool patterns, const Trial* o
 [[nodiscard]] Ending VerifyPlan(Bench& bench, const Case& judged, const ResolvedPlan& plan,
                                 const CaseBounds& bounds);
 
+// Verifies such a plan on every variant of these input patterns.
+[[nodiscard]] Ending VerifyPatterns(Bench& bench, const Case& judged, const ResolvedPlan& plan,
+                                    std::span<const PatternCheck> checks);
+
 // The same two runs on a case that the suite does not list, with other scalars.
 Ending VerifyUnlisted(Bench& bench);
 

@@ -182,7 +182,8 @@ EvaluateReply Lane::Converse(const LaneOrder& order, uint32_t locked_clock_mhz) 
                                      .extra = order.extra,
                                      .only_case = order.only_case,
                                      .baselines_only = order.baselines_only,
-                                     .prepare_only = order.prepare_only})) {
+                                     .prepare_only = order.prepare_only,
+                                     .is_second_try = order.is_second_try})) {
     return failed("the oracle does not accept requests");
   }
   bool in_stage = false;

@@ -163,6 +163,24 @@ def test_full_the_workloads_tolerance_decides(folder):
     assert "wrong_output" in judged(folder, inexact, 1).stdout
 
 
+def test_full_each_workload_has_its_own_tolerance_and_scalars(folder):
+    def change_smallest(**changes):
+        write_data_set(folder)
+        first, *others = (folder / "workload.jsonl").read_text().splitlines()
+        lines = [json.dumps(json.loads(first) | changes), *others]
+        (folder / "workload.jsonl").write_text("\n".join(lines))
+
+    def returning(error):
+        return triton_solution(RETURNING.replace("ERROR", error), False)
+
+    change_smallest(tolerance={"max_atol": 1e-5, "max_rtol": 1e-6})
+    judged(folder, returning("0"))
+    assert "wrong_output" in judged(folder, returning("0.001"), 1).stdout
+    change_smallest(inputs={"X": {"type": "random"}, "factor": {"type": "scalar", "value": 3}})
+    judged(folder, returning("0"))
+    assert "wrong_output" in judged(folder, returning("(100 - factor)"), 1).stdout
+
+
 def test_full_score_takes_a_folder_of_definitions_and_solutions(folder):
     (folder / "good.json").write_text(SOLUTIONS["triton_passing"])
     (folder / "other.json").write_text(solution({"language": "tilelang"}, "a.py::run", {}, True))

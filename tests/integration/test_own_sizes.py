@@ -155,3 +155,34 @@ def test_a_bfloat16_norm_is_a_task_and_needs_its_epsilon(judge):
     norm = "x * torch.rsqrt(x.pow(2).mean(1, keepdim=True) + 1e-6)"
     records = judge(answers, "--exact-sizes", result=norm, sizes="64, 512", dtype="bfloat16")
     assert outcomes(records) == ["correct", "wrong_output"]
+
+
+def test_a_long_axis_gets_the_input_patterns(judge):
+    # Without the row's maximum, only an outlier beyond the first tile overflows.
+    def softmax(shift):
+        powers = f"tl.where(i < cols, tl.exp(v - tl.max(tl.where({shift}, v, -1e30))), 0.0)"
+        return answer(f"{powers} / tl.sum({powers}) * tl.load(w + i, i < cols)")
+
+    answers = [softmax("i < cols"), softmax("(i < cols) & (i < 8192)")]
+    records = judge(answers, result="torch.softmax(x, 1) * self.weight", sizes="4096, 32768")
+    assert outcomes(records) == ["correct", "wrong_output"]
+    assert records[1]["failed_on"]["arrangement"]
+
+
+def test_a_size_as_a_constant_is_not_blamed(judge):
+    records = judge(
+        [answer(f"{SCALED} / 65536"), answer(f"{SCALED} / 32768")],
+        result="x * self.weight / len(x)",
+        sizes="65536, 128",
+    )
+    assert [record["label"] for record in records] == [
+        "infrastructure(refused_sizes)",
+        "wrong_output",
+    ]
+
+
+def test_kernelbench_judges_a_problem_whose_drawn_output_is_zero(judge):
+    answers = [answer(f"tl.maximum({SCALED} - 20, 0.0)"), answer("v * 0")]
+    result = "torch.relu(x * self.weight - 20)"
+    records = judge(answers, "--protocol=kernelbench", result=result)
+    assert outcomes(records) == ["correct", "wrong_output"]

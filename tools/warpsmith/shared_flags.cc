@@ -62,8 +62,9 @@ void AddProtocol(CLI::App* app, ProtocolOptions* rules) {
 }
 
 ProblemSettings SettingsOf(const ProtocolOptions& rules, bool exact_sizes) {
-  return {exact_sizes, ParseWord<Protocol>(rules.protocol).value_or(Protocol::kWarpsmith),
-          rules.dtype};
+  const Protocol protocol = ParseWord<Protocol>(rules.protocol).value_or(Protocol::kWarpsmith);
+  // KernelBench's published figures include its trivial problems.
+  return {exact_sizes, protocol, rules.dtype, protocol == Protocol::kKernelbench};
 }
 
 Status CheckFixedRules(const ProtocolOptions& rules, const Task& task) {

@@ -239,7 +239,7 @@ Status CheckTaskCount(const RunSpec& spec) {
 }
 
 Status CheckNoTrivialTasks(const RunSpec& spec) {
-  if (!Learns(spec)) return {};
+  if (!Learns(spec) || spec.algorithm.learning_rate == 0) return {};
   for (const Task* task : AllTasks(spec))
     if (task->allow_trivial)
       return Fail(ErrorCode::kInvalidInput,

@@ -19,7 +19,8 @@ inline constexpr std::array<std::string_view, 3> kProblemDtypes = {"float32", "f
 struct ProblemSettings {
   bool exact_sizes = false;  // The host case has the problem's own sizes.
   Protocol protocol = Protocol::kWarpsmith;
-  std::string dtype = {};  // If set, the module and its floating-point inputs are cast to it.
+  std::string dtype = {};      // If set, the module and its floating-point inputs are cast to it.
+  bool allow_trivial = false;  // No policy learns from the task, so it gets Task::allow_trivial.
 
   bool operator==(const ProblemSettings&) const = default;
 };
@@ -27,7 +28,7 @@ struct ProblemSettings {
 // Returns a text that differs between any two valid settings.
 [[nodiscard]] inline std::string SettingsKey(const ProblemSettings& settings) {
   return std::string(settings.exact_sizes ? "exact " : "reduced ") + ToString(settings.protocol) +
-         " " + settings.dtype;
+         " " + settings.dtype + (settings.allow_trivial ? " trivial" : "");
 }
 
 // Returns the words with which a report names another project's protocol, or "".

@@ -90,6 +90,8 @@ class Binding:
     idle_draws: bool = False
     times_weights: bool = False  # A solution's work on weights stays in the timed region.
     protocol: str = protocols.DEFAULT  # The evaluator adds the task's.
+    # Each entry has a workload's `dims`, `rtol` and `atol`. Only the oracle reads them.
+    tolerances: list[dict[str, Any]] = field(default_factory=list)
 
     @classmethod
     def of(cls, problem: Problem, task: Mapping[str, Any]) -> Binding:
@@ -155,6 +157,7 @@ class Binding:
                 **({"overwritten": self.overwritten} if self.overwritten else {}),
                 **({"idle_draws": True} if self.idle_draws else {}),
                 **({"times_weights": True} if self.times_weights else {}),
+                **({"tolerances": self.tolerances} if self.tolerances else {}),
             }
         )
 

@@ -119,11 +119,11 @@ def _scalars(workload: Mapping[str, Any]) -> dict[str, Any]:
 class DefinitionFiles:
     """A definition and its workloads. Raises Unusable if either is invalid.
 
-    All cases of a task share their scalars and their omitted inputs, so `workloads` has only those
-    that agree with the largest one. They are in ascending order of size.
+    All cases of a task share their omitted inputs, and without `varies_scalars` their scalars too.
+    `workloads` has only those that agree with the largest one, in ascending order of size.
     """
 
-    def __init__(self, file: pathlib.Path) -> None:
+    def __init__(self, file: pathlib.Path, *, varies_scalars: bool = False) -> None:
         self.record = record = _parsed(read_source(file), "it")
         _members(record, "it", axes=dict, inputs=dict, outputs=dict, reference=str)
         for name, spec in (record["inputs"] | record["outputs"]).items():
@@ -136,8 +136,25 @@ class DefinitionFiles:
         self.workloads = [
             one
             for one in workloads
-            if (_scalars(one), self._omitted_in(one)) == (self.scalars, self._omitted)
+            if (_scalars(one).keys(), self._omitted_in(one)) == (self.scalars.keys(), self._omitted)
+            and (varies_scalars or _scalars(one) == self.scalars)
         ]
+
+    def workload_of(self, case: Mapping[str, int]) -> dict[str, Any]:
+        """Returns a workload with these sizes, if possible with other scalars than the largest."""
+        equal = [one for one in self.workloads if self._sizes(one) == case]
+        if equal[-1] is self.workloads[-1]:
+            return equal[-1]
+        return max(equal, key=lambda one: _scalars(one) != self.scalars)
+
+    def scalar_codes(self, workload: Mapping[str, Any]) -> dict[str, str]:
+        """Returns the Python of each of the workload's scalars."""
+        codes = {}
+        for name, value in _scalars(workload).items():
+            is_real = "float" in self.record["inputs"].get(name, {}).get("dtype", "")
+            number = float(value) if is_real else value
+            codes[name] = f'float("{number}")' if is_real and not math.isfinite(number) else repr(number)
+        return codes
 
     def cases(self, count: int) -> list[dict[str, int]]:
         """Returns the sizes of at most `count` workloads, spread by size and the largest first."""
@@ -150,8 +167,7 @@ class DefinitionFiles:
         spec = self.record["inputs"][name]
         is_real = "float" in spec["dtype"]
         if name in self.scalars:
-            value = float(self.scalars[name]) if is_real else self.scalars[name]
-            return repr(value) if math.isfinite(value) else f'float("{value}")'
+            return self.scalar_codes(self.workloads[-1])[name]
         if name in self._omitted:
             return "None"
         if spec.get("shape") is None:

@@ -8,6 +8,8 @@ say, and `allocate_outputs` serves the solutions in destination-passing style.
 from __future__ import annotations
 
 import keyword
+from collections.abc import Mapping
+from typing import Any
 
 from warpsmith.importer.definition_files import DefinitionFiles, shape_code
 from warpsmith.importer.problem import Unusable
@@ -65,10 +67,24 @@ def axis_sources(files: DefinitionFiles) -> dict[str, tuple[str, int]]:
     }
 
 
-def _tolerance(files: DefinitionFiles, kind: str) -> float:
-    """Returns the loosest of the workloads' tolerances, because a task has only one."""
-    given = (one.get("tolerance") or {} for one in files.workloads)
-    return max(float(one.get(f"max_{kind}", _DEFAULT_TOLERANCE)) for one in given)
+def _tolerance(workload: Mapping[str, Any]) -> dict[str, float]:
+    given = workload.get("tolerance") or {}
+    return {kind: float(given.get(f"max_{kind}", _DEFAULT_TOLERANCE)) for kind in ("rtol", "atol")}
+
+
+def _scalar_lookup(files: DefinitionFiles, cases: list[dict[str, int]], variable: list[str]) -> str:
+    """Returns the Python of a dict with a case's scalars, or "" if all cases have the same.
+
+    Reduced sizes get other scalars than the largest case, so that no constant passes at them.
+    """
+    codes = [files.scalar_codes(files.workload_of(case)) for case in cases]
+    if all(one == codes[0] for one in codes):
+        return ""
+    dicts = ["{" + ", ".join(f"{name!r}: {one[name]}" for name in one) + "}" for one in codes]
+    keys = [str([case[name] for name in variable]) for case in cases]
+    table = ", ".join(f"{key!r}: {one}" for key, one in zip(keys, dicts, strict=True))
+    other = next(one for one in reversed(dicts) if one != dicts[0])
+    return f"{{{table}}}.get(str([{', '.join(variable)}]), {other})"
 
 
 def _quoted(text: str) -> str:
@@ -88,13 +104,27 @@ def problem_source(files: DefinitionFiles) -> str:
         if axis["type"] == "expr"
     ]
     entry, given = record.get("custom_inputs_entrypoint"), files.workloads[-1]["inputs"]
+    lookup = _scalar_lookup(files, cases, variable)
     inputs = [
         f'custom["{name}"]'
         if entry and name not in files.scalars and given.get(name, {}).get("type") != "random"
+        else f'_scalars["{name}"]'
+        if lookup and name in files.scalars
         else files.input_code(name, "axes")
         for name in record["inputs"]
     ]
-    custom = f'_reference["{entry}"](axes | {files.scalars!r}, torch.device("cpu"))'
+    scalars = "_scalars" if lookup else repr(files.scalars)
+    custom = f'_reference["{entry}"](axes | {scalars}, torch.device("cpu"))'
+    tolerances = [_tolerance(files.workload_of(case)) for case in cases]
+    facts: dict[str, Any] = {
+        "outputs": list(record["outputs"]),
+        "workloads": [{name: case[name] for name in variable} for case in cases],
+        "tolerance": {kind: max(one[kind] for one in tolerances) for kind in ("rtol", "atol")},
+    }
+    if any(one != facts["tolerance"] for one in tolerances):
+        facts["tolerances"] = tolerances
+    if lookup:
+        facts["varies_scalars"] = True
     sources = axis_sources(files)
     measured = {axis: f"{name}.shape[{place}]" for axis, (name, place) in sources.items()}
     tensor = next((name for name, _ in sources.values()), None)
@@ -106,17 +136,14 @@ def problem_source(files: DefinitionFiles) -> str:
     ]
     return _TEMPLATE.format(
         sizes="".join(f"{name} = {cases[0][name]}\n" for name in variable),
-        facts={
-            "outputs": list(record["outputs"]),
-            "workloads": [{name: case[name] for name in variable} for case in cases],
-            "tolerance": {kind: _tolerance(files, kind) for kind in ("rtol", "atol")},
-        },
+        facts=facts,
         reference=_quoted(record["reference"]),
         axes="\n".join(f"    {line}" for line in axes),
         names=", ".join(record["inputs"]),
         variables=", ".join(f"{name}={name}" for name in variable),
         measured=", ".join(f"{name}={measured.get(name, name)}" for name in variable),
-        custom=f"    custom = {custom}\n" if entry else "",
+        custom=(f"    _scalars = {lookup}\n" if lookup else "")
+        + (f"    custom = {custom}\n" if entry else ""),
         inputs="\n".join(f"        {code}," for code in inputs),
         outputs="\n".join(f"        {code}," for code in outputs),
     )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 from typing import Any
 
 from warpsmith.importer import check, protocols, rounded_outputs, stable_sizes, task, untraced
@@ -80,7 +81,9 @@ def _task_despite_draws(problem: Problem, exact_sizes: bool) -> dict[str, Any]:
 
 def _task_of_any_reference(problem: Problem, exact_sizes: bool) -> dict[str, Any]:
     """Falls back to the module as the reference if `forward` cannot be traced."""
-    problem.untraced = problem.has_idle_draws = False
+    # A traced reference has one value for each scalar.
+    problem.untraced = (problem.definition() or {}).get("varies_scalars", False)
+    problem.has_idle_draws = False
     try:
         return _task_despite_draws(problem, exact_sizes)
     except Exception as error:
@@ -157,5 +160,13 @@ def task_of(
         rounded_outputs.adjust(problem, made)
         for spec in made["outputs"].values():
             spec |= {"order_free": True} if "rtol" in spec else {}  # The check sees only one run.
-    made["problem"] = {"source": source, "binding": Binding.of(problem, made).to_json()}
+    binding = Binding.of(problem, made)
+    if definition and definition["tolerances"]:
+        pairs = zip(definition["workloads"], definition["tolerances"], strict=True)
+        tolerances = [
+            {"dims": {dim: sizes[size] for size, dim in binding.sizes.items()}, **tolerance}
+            for sizes, tolerance in pairs
+        ]
+        binding = dataclasses.replace(binding, tolerances=tolerances)
+    made["problem"] = {"source": source, "binding": binding.to_json()}
     return _with_protocol(made, protocol, dtype)

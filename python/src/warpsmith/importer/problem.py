@@ -88,7 +88,7 @@ class Problem(Importable):
                 with contextlib.suppress(ValueError, TypeError, KeyError):
                     facts = ast.literal_eval(statement.value)
                     required = {name: facts[name] for name in ("outputs", "workloads", "tolerance")}
-                    return required | {"tests": facts.get("tests", []), "rounded": facts.get("rounded", False)}
+                    return {"tests": [], "rounded": False, "tolerances": [], "varies_scalars": False} | facts | required
         return None
 
     def name_literal_sizes(self):

@@ -141,7 +141,7 @@ def _definition_files(folder: pathlib.Path) -> list[pathlib.Path]:
 def _definition(file: pathlib.Path) -> Entry:
     stem = located(file).parent.name if file.name == "definition.json" else file.stem
     try:
-        files = DefinitionFiles(file)
+        files = DefinitionFiles(file, varies_scalars=True)
         name = str(files.record.get("name") or stem)
         return Entry(str(file), "definitions", name, problem_source(files))
     except (ValueError, TypeError, KeyError, AttributeError, OSError) as error:

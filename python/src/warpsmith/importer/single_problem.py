@@ -29,19 +29,21 @@ _DIGEST_CHARACTERS = 12
 _SIZE_REFUSALS = ("no size", "sizes")
 
 
-def _suite_of(source: str, exact_sizes: bool, protocol: str, dtype: str | None) -> str:
+def _suite_of(source: str, given: argparse.Namespace) -> str:
     from warpsmith.importer import kernelbench, suite_text
 
-    task_of = functools.partial(kernelbench.task_of, protocol=protocol, dtype=dtype)
+    task_of = functools.partial(kernelbench.task_of, protocol=given.protocol, dtype=given.dtype)
     try:
-        made = task_of(source, "problem.py", exact_sizes=exact_sizes)
+        made = task_of(source, "problem.py", exact_sizes=given.exact_sizes)
     except Unusable as why:
-        if exact_sizes or why.kind not in _SIZE_REFUSALS:
+        if given.exact_sizes or why.kind not in _SIZE_REFUSALS:
             raise
         try:
             made = task_of(source, "problem.py", exact_sizes=True)
         except Unusable:
             raise why from None
+    if given.allow_trivial:
+        made["allow_trivial"] = True
     name = "problem-" + hashlib.sha256(source.encode()).hexdigest()[:_DIGEST_CHARACTERS]
     entry = suite_text.entry(made | {"id": name, "tags": ["kernelbench"]})
     return str(suite_text.suite("kernelbench", [entry], "warpsmith import kernelbench"))
@@ -62,7 +64,7 @@ def _answer(given: argparse.Namespace) -> tuple[int, str]:
         advice = "run `warpsmith import kernelbench` yourself and send its suite"
         return command.MISSING, f"{why}; {advice if given.shared else sandbox.TRUST_ADVICE}"
     try:
-        return 0, _suite_of(decode_source(data), given.exact_sizes, given.protocol, given.dtype)
+        return 0, _suite_of(decode_source(data), given)
     except (Exception, SystemExit) as error:  # The problem's own code may raise anything.
         refusal = tracing.refusal(error)
         return command.BAD_INPUT, f"{refusal.kind}: {refusal}"
@@ -72,6 +74,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("problem", type=pathlib.Path)
     parser.add_argument("--exact-sizes", action="store_true")
+    parser.add_argument("--allow-trivial", action="store_true")
     parser.add_argument("--protocol", choices=protocols.PROTOCOLS, default=protocols.DEFAULT)
     parser.add_argument("--dtype", choices=casts.DTYPES)
     parser.add_argument("--sandbox", metavar="LIBRARY", help="path of warpsmith-sandbox.so")
