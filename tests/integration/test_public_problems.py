@@ -238,7 +238,7 @@ def test_an_edit_of_device_code_gets_its_own_verdict(tmp_path):
         ends(record, outcome)
 
 
-def test_a_score_lists_unsupported_answers_apart(tmp_path):
+def test_a_score_lists_unsupported_answers_and_counts_them_as_not_correct(tmp_path):
     (tmp_path / "problems").mkdir()
     (tmp_path / "problems/double.py").write_text(DOUBLES.format("64, 1024"))
     (tmp_path / "answers/double").mkdir(parents=True)
@@ -253,7 +253,7 @@ def test_a_score_lists_unsupported_answers_apart(tmp_path):
         return json.loads((tmp_path / mode / "score.json").read_text())
 
     recorded, auto = score("recorded"), score("auto")
-    assert recorded["correct_rate"] == auto["correct_rate"] == 1
+    assert (recorded["correct_rate"], auto["correct_rate"]) == (0.5, 1)
     assert ["--host-code direct" in one["remedy"] for one in recorded["unscored"]] == [True]
     assert sorted(one["host_code"] for one in auto["results"]) == ["direct", "recorded"]
 

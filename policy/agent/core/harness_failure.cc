@@ -3,7 +3,7 @@
 // training, they extend nothing and `patience_s` applies. A score names these causes:
 // - A rate limit or a server's error: the episode ended after one, or reached its time limit after
 //   longer waits than it gets back.
-// - A full context, a rejected request or a reply's token limit: the episode ended after one.
+// - A rejected request or a provider's refusal: the episode ended after one.
 // - A failure of the evaluator: the episode has no correct kernel, and its last attempt got no
 //   verdict. The first five such attempts do not count against the budget.
 #include "policy/agent/core/harness_failure.h"
@@ -20,10 +20,9 @@ std::string_view CauseOfFailure(CallFailure failure) {
   switch (failure) {
     case CallFailure::kRateLimit: return "rate limit (HTTP 429)";
     case CallFailure::kServerError: return "error of the model's server";
-    case CallFailure::kContextLength: return "full context";
-    case CallFailure::kReplyLimit: return "token limit of a reply";
     case CallFailure::kRejectedRequest: return "request that the model's server rejected";
     case CallFailure::kRefusal: return "refusal by the model's provider";
+    case CallFailure::kContextLength:  // The model has used up its tokens.
     case CallFailure::kNone: break;
   }
   return "";
@@ -41,8 +40,8 @@ CallFailure ClassifyCallFailure(int status, std::string_view message) {
 
 CallFailure CallFailureOf(const ModelReply& reply) {
   if (reply.fault == SetAsideReason::kRefusedReply) return CallFailure::kRefusal;
-  if (reply.fault == SetAsideReason::kContextOverflow) return CallFailure::kContextLength;
-  return reply.stop == GenerationStop::kLength ? CallFailure::kReplyLimit : CallFailure::kNone;
+  return reply.fault == SetAsideReason::kContextOverflow ? CallFailure::kContextLength
+                                                         : CallFailure::kNone;
 }
 
 HarnessFailures::HarnessFailures(Duration time_limit)
@@ -57,7 +56,7 @@ Duration HarnessFailures::extension() const { return std::min(waited_, allowance
 
 std::string_view HarnessFailures::Cause(Ending ending, bool lacks_verdict) const {
   if (ending == Ending::kTimeLimit && waited_ > allowance_) return CauseOfFailure(waited_for_);
-  if (ending != Ending::kOther && last_call_ != CallFailure::kNone)
+  if (ending != Ending::kOther && !CauseOfFailure(last_call_).empty())
     return CauseOfFailure(last_call_);
   return lacks_verdict ? "failure of the evaluator" : "";
 }

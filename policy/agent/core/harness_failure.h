@@ -17,14 +17,13 @@ enum class CallFailure : uint8_t {
   kRateLimit,
   kServerError,
   kContextLength,
-  kReplyLimit,
   kRejectedRequest,
   kRefusal
 };
 
 // `status` is 0 if there was no response. `message` is the server's error.
 [[nodiscard]] CallFailure ClassifyCallFailure(int status, std::string_view message);
-// Returns kNone unless the reply was cut off or refused.
+// Returns kNone unless the reply was refused or has filled the context.
 [[nodiscard]] CallFailure CallFailureOf(const ModelReply& reply);
 
 class HarnessFailures {

@@ -80,13 +80,10 @@ def check_unscored(result, cause):
     assert any(cause in one and one.endswith(": 1.") for one in result["warnings"]), result
 
 
-def test_an_episode_whose_reply_was_cut_off_is_counted_and_repeated(folder, provider):
-    flag = f"--model={MODELS['codex']}"
+def test_an_episode_whose_reply_was_cut_off_counts_as_not_correct(folder, provider):
     provider.models[MODELS["codex"]] = Model([("cut",)])
-    check_unscored(score(folder, "codex", flag, out="cut", status=4)[0], "token limit of a reply")
-    provider.models[MODELS["codex"]] = Model([SOLVE])
-    result, [_, episode] = score(folder, "codex", flag, "--same-model", out="cut")
-    check_solved(result, episode)
+    result, _ = score(folder, "codex", f"--model={MODELS['codex']}", out="cut")
+    assert (result["answers"], result["correct_rate"]) == (1, 0)
 
 
 def test_an_episode_that_a_rate_limit_outlasts_is_not_scored(folder, provider):

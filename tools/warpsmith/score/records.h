@@ -15,7 +15,7 @@ namespace warpsmith {
 
 // This is part of the key of each stored verdict. Raise it when an unchanged task is judged or
 // timed differently, so that earlier verdicts are not reused. Releases up to 0.7 have none.
-constexpr int kEvaluationRules = 2;
+constexpr int kEvaluationRules = 3;
 
 // The part of an evaluation that the scores need.
 struct AnswerVerdict {

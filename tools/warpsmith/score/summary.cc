@@ -27,14 +27,22 @@ constexpr size_t kMaxPublishedLevels = 64;
 // A tally keeps the speed-ups over the faster of eager PyTorch and torch.compile under this name.
 constexpr std::string_view kFaster = "faster";
 
-// Returns the turn whose infrastructure failure leaves the answer without a verdict, or null. An
-// episode with a correct turn beside an unsupported one has a verdict.
+// Returns the turn that leaves the answer without a verdict, or null. An episode with a correct
+// turn beside an unsupported one has a verdict.
 const AnswerTurn* FailedTurn(const ScoreAnswer& answer) {
-  const bool solved =
-      std::ranges::any_of(answer.turns, &AnswerVerdict::correct, &AnswerTurn::verdict);
-  for (const AnswerTurn& turn : answer.turns)
-    if (turn.verdict.failed_to_evaluate() && !(solved && turn.verdict.unsupported)) return &turn;
-  return nullptr;
+  const auto is_retried = [](const AnswerTurn& turn) { return turn.verdict.worth_retrying(); };
+  auto failed = std::ranges::find_if(answer.turns, is_retried);
+  if (failed == answer.turns.end() &&
+      std::ranges::none_of(answer.turns, &AnswerVerdict::correct, &AnswerTurn::verdict))
+    failed = std::ranges::find_if(answer.turns, &AnswerVerdict::unsupported, &AnswerTurn::verdict);
+  return failed == answer.turns.end() ? nullptr : &*failed;
+}
+
+// Returns whether the rates leave the answer out. They count an unsupported answer as not correct,
+// because a model's choice of features is no chance event.
+bool AwaitsRetry(const ScoreAnswer& answer) {
+  const AnswerTurn* failed = FailedTurn(answer);
+  return failed != nullptr && failed->verdict.worth_retrying();
 }
 
 // Returns 0 if the answer was not timed against the baseline.
@@ -50,7 +58,7 @@ double SpeedupAgainst(const AnswerVerdict& verdict, std::string_view baseline) {
 ScoredSample SampleOf(const ScoreAnswer& answer, const std::string& baseline) {
   ScoredSample sample;
   for (const auto& [candidate, verdict] : answer.turns)
-    if (candidate && !verdict.compile_timeout)
+    if (candidate && !verdict.compile_timeout && !verdict.unsupported)
       sample.AddTurn(verdict.outcome, SpeedupAgainst(verdict, baseline));
   return sample;
 }
@@ -75,15 +83,12 @@ struct LevelTally {
     for (const std::string& baseline : baselines) {
       ProblemSamples& own = samples[baseline].emplace_back();
       for (const ScoreAnswer& answer : problem.answers)
-        if (FailedTurn(answer) == nullptr) own.push_back(SampleOf(answer, baseline));
+        if (!AwaitsRetry(answer)) own.push_back(SampleOf(answer, baseline));
     }
     const ProblemSamples& own = Against("eager").back();
     scored += own.empty() ? 0 : 1;
     answers += std::ssize(own);
-    failures += std::ranges::count_if(problem.answers, [](const ScoreAnswer& answer) {
-      const AnswerTurn* failed = FailedTurn(answer);
-      return failed != nullptr && failed->verdict.worth_retrying();
-    });
+    failures += std::ranges::count_if(problem.answers, AwaitsRetry);
     compiled += std::ranges::count(own, true, &ScoredSample::compiled);
     correct += std::ranges::count(own, true, &ScoredSample::correct);
   }
@@ -168,6 +173,7 @@ class Listing {
       }
       Exclude(failed->verdict.unsupported ? "unsupported" : "infrastructure", id, answer.source,
               failed->verdict.message);
+      unsupported += failed->verdict.unsupported ? 1 : 0;
       if (!failed->verdict.remedy.empty()) unscored.back()["remedy"] = failed->verdict.remedy;
     }
   }
@@ -180,6 +186,7 @@ class Listing {
   Json results = Json::array(), unscored = Json::array();
   std::set<std::string> devices;
   std::map<std::string, int64_t> untimed;  // It counts correct answers by their missing baseline.
+  int64_t unsupported = 0;
   int64_t direct = 0;
   int64_t resized = 0;
 
@@ -233,6 +240,11 @@ std::vector<std::string> CoverageWarnings(const LevelTally& all, const Listing& 
   if (all.failures > 0)
     warnings.push_back(fmt::format(
         "Answers without a verdict: {}. Resuming the score retries them.", all.failures));
+  if (listing.unsupported > 0)
+    warnings.push_back(fmt::format(
+        "Answers that meet a limit of Warpsmith: {} of {}. They count as not correct, so the rates "
+        "are lower bounds.",
+        listing.unsupported, all.answers));
   if (listing.direct > 0)
     warnings.push_back(fmt::format(
         "Answers whose host code ran directly: {}. Their times include it.", listing.direct));
