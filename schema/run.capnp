@@ -203,6 +203,9 @@ struct RunSpec $Record.message(17) {
   # If the run file selects tasks, this has their count and a hash of their ids, so that runs on
   # different subsets of a suite have different settings.
   checkpoints @26 :CheckpointSettings;
+  tasksDigest @27 :Text;
+  # The submitter's SHA-256 of the tasks, so that runs on an edited suite have different settings. It
+  # is empty in runs of release 0.8 and earlier.
 }
 
 enum RunState {

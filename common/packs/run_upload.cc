@@ -54,7 +54,10 @@ ClientRequest RunUpload::Next() const {
   if (phase_ == Phase::kSubmit) {
     SubmitRun submission = submission_;
     submission.spec.digest.clear();  // A continued run has the spec of an earlier submission.
+    submission.spec.tasks_digest.clear();
     submission.spec.digest = Sha256Hex(MeaningText(submission.spec));
+    submission.spec.tasks_digest = Sha256Hex(MeaningText(
+        RunSpec{.suites = submission.spec.suites, .task_packs = submission.spec.task_packs}));
     return submission;
   }
   PutTaskPacks put;

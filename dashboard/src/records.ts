@@ -524,6 +524,7 @@ export interface KernelInfo {
   pointees: ("pointer" | "int8" | "uint8" | "int16" | "uint16" | "int32" | "uint32" | "int64" | "uint64" | "float32" | "float64" | "float16" | "bfloat16" | "bool" | "unsupported" | "float8_e4m3fn" | "float8_e5m2" | "aggregate")[];
   parameter_bytes: number[];
   triton: TritonLayout | null;
+  atomics: boolean;
 }
 
 export interface KernelProfile {
@@ -824,6 +825,7 @@ export interface RunSpec {
   suite_weights: SuiteWeight[];
   task_selection: string;
   checkpoints: CheckpointSettings;
+  tasks_digest: string;
 }
 
 export interface RunStatus {

@@ -69,6 +69,7 @@ Status LinkNewest(const CheckpointFolder& from, CheckpointFolder& to) {
 std::string SpecDigest(RunSpec spec) {
   spec.algorithm.checkpoint_steps = Algorithm().checkpoint_steps;
   spec.claim.needs.parts.clear();
+  spec.tasks_digest.clear();
   Json meaning = MeaningOf(spec);
   if (spec.validation) meaning["validation"].erase("baselines");
   return Sha256Hex(JsonLine(meaning));
