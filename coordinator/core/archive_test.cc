@@ -156,6 +156,8 @@ TEST_F(ArchiveRuns, AContinuedRunStartsFromTheKernelsOfTheEarlierOne) {
   EXPECT_THAT(std::get<RequestFailed>(refused).why,
               testing::HasSubstr("run 2 continues the archive"));
   Ask(CancelRun{second});
+  EXPECT_TRUE(std::holds_alternative<RequestFailed>(Ask(DeleteRun{first})));
+  EXPECT_FALSE(std::holds_alternative<RequestFailed>(Ask(DeleteRun{second})));
   EXPECT_FALSE(std::holds_alternative<RequestFailed>(Ask(DeleteRun{first})));
 }
 

@@ -17,11 +17,14 @@ std::string Retention::WhyKept(const TrainingRun& run) const {
     return "run " + number + " has not ended: `warpsmith cancel " + number + "` first";
   if (!run.finals.jobs.empty())
     return "the best kernels of run " + number + " are still being confirmed: try again afterwards";
-  for (const auto& [id, later] : state_.live)
-    if (std::ranges::count(RunsOfArchive(later->spec(), state_.runs), run.id()) > 0 &&
-        ArchiveSizeOf(PolicyOf(later->spec())) > 0)
-      return fmt::format("run {} continues the archive of run {}: try again when it has ended",
-                         id.value(), number);
+  // A run that has ended can be continued too, and then needs the whole archive.
+  for (auto later = state_.runs.upper_bound(run.id()); later != state_.runs.end(); ++later)
+    if (const RunSpec& spec = later->second.spec();
+        !later->second.is_being_deleted &&
+        std::ranges::count(RunsOfArchive(spec, state_.runs), run.id()) > 0 &&
+        ArchiveSizeOf(PolicyOf(spec)) > 0)
+      return fmt::format("run {0} continues the archive of run {1}: delete run {0} first",
+                         later->first.value(), number);
   return "";
 }
 
