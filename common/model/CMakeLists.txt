@@ -1,5 +1,5 @@
 warpsmith_library(model
-  SRCS candidates/candidate.cc candidates/edit_parser.cc candidates/edits.cc candidates/file_sections.cc candidates/lexer.cc candidates/reply.cc candidates/same_kernel.cc candidates/text_search.cc
+  SRCS candidates/candidate.cc candidates/edit_parser.cc candidates/edits.cc candidates/file_sections.cc candidates/lexer.cc candidates/renamed_copy.cc candidates/reply.cc candidates/same_kernel.cc candidates/text_search.cc
        devices/device_filter.cc devices/device_kind.cc devices/worker_parts.cc
        episodes/agent_steps.cc episodes/reply_time.cc episodes/token_context.cc episodes/trajectory.cc
        messages/client_requests.cc messages/earlier_release.cc messages/protocol.cc messages/transferred_files.cc

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "common/base/random.h"
+#include "common/base/text.h"
 #include "common/model/candidates/candidate.h"
 
 namespace warpsmith {
@@ -31,7 +32,7 @@ size_t LengthOfIgnoredComment(std::string_view text, bool is_python) {
 
 }  // namespace
 
-std::string SignificantText(std::string_view source) {
+std::string SignificantText(std::string_view source, std::string_view space) {
   const bool is_python = IsPython(source);
   std::string text;
   std::string indentation = "\n";  // It is empty once its line has had a significant character.
@@ -44,11 +45,13 @@ std::string SignificantText(std::string_view source) {
       if (is_python) text += indentation;
       text += next;
       indentation.clear();
-    } else if (next == '\n') {
-      indentation = "\n";
-    } else if (!indentation.empty()) {
-      indentation += next;
+      continue;
     }
+    if (!text.empty() && IsWordCharacter(text.back())) text += space;
+    if (next == '\n')
+      indentation = "\n";
+    else if (!indentation.empty())
+      indentation += next;
   }
   return text;
 }

@@ -11,8 +11,9 @@ namespace warpsmith {
 // Indentation counts in Python. A kernel with renamed variables counts as another one.
 [[nodiscard]] bool IsSameKernel(std::string_view a, std::string_view b);
 
-// Returns the part of a source that IsSameKernel compares.
-[[nodiscard]] std::string SignificantText(std::string_view source);
+// Returns the part of a source that IsSameKernel compares. White space after a word becomes
+// `space`.
+[[nodiscard]] std::string SignificantText(std::string_view source, std::string_view space = "");
 
 // Returns a digest of that part, which is the same on every machine. It is 0 for an empty part.
 [[nodiscard]] uint64_t KernelDigest(std::string_view source);

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "common/model/candidates/edits.h"
+#include "common/model/candidates/renamed_copy.h"
 #include "common/model/candidates/reply.h"
-#include "common/model/candidates/same_kernel.h"
 #include "common/model/episodes/tool_calls.h"
 #include "common/model/episodes/trajectory.h"
 #include "common/model/outcomes/outcome.h"
@@ -79,11 +79,11 @@ void Attempts::MarkCopy(const ShownKernels& shown, bool refuses, Generation& rep
   const std::string& source = CandidateOf(reply);
   if (source.empty() || !reply.refusal.empty()) return;
   const bool is_archived = std::ranges::any_of(shown.archive, [&](const ArchivedKernel& kernel) {
-    return IsSameKernel(source, kernel.candidate);
+    return IsCopyOfKernel(source, kernel.candidate);
   });
   reply.copies_shown_kernel =
-      is_archived || (!shown.starter.empty() && IsSameKernel(source, shown.starter));
-  if (refuses && (is_archived || (best_ && IsSameKernel(source, best_->candidate))))
+      is_archived || (!shown.starter.empty() && IsCopyOfKernel(source, shown.starter));
+  if (refuses && (is_archived || (best_ && IsCopyOfKernel(source, best_->candidate))))
     reply.refusal = "the candidate is a copy of a kernel that was already timed; change its code";
 }
 
