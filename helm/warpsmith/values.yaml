@@ -331,7 +331,7 @@ test:
 
 networkPolicy:
   # Creates one NetworkPolicy per component. If false, every pod can reach all ports, and only keys protect them.
-  # Keep it enabled for training, because the ranks' rendezvous and some of vllm's routes take no key. The policies let the learner and the
+  # Keep it enabled for training, because the ranks' tensors and some of vllm's routes take no key. The policies let the learner and the
   # trainers reach each other on all ports, since torch.distributed picks its ports at run time.
   enabled: true
   # NetworkPolicy peers that serve DNS.

@@ -21,7 +21,7 @@ _CONNECT_TIMEOUT_S = 30
 
 @dataclass(frozen=True)
 class Node:
-    """One host's torchrun. Node 0 is the launcher, and its store listens on `port`."""
+    """One host's torchrun. Node 0 is the launcher, which admits the others on `port`."""
 
     index: int
     port: int

@@ -14,7 +14,7 @@ import time
 from collections.abc import Iterator
 
 from warpsmith_engine.errors import InputError
-from warpsmith_engine.train import hosts, site_variables
+from warpsmith_engine.train import hosts, site_variables, store_relay
 
 _LAUNCHER_PID = "WARPSMITH_ENGINE_LAUNCHER_PID"
 _RENDEZVOUS_DIRECTORY = "WARPSMITH_RENDEZVOUS_DIRECTORY"
@@ -43,7 +43,7 @@ def die_with_launcher() -> None:
 def _rendezvous_arguments(options: argparse.Namespace) -> Iterator[list[str]]:
     """Yields the option that names a private file for the ranks' addresses, if they share a disk.
 
-    Without that file they use torchrun's store, which any peer can read and write.
+    Without that file they use torchrun's store, which any local user can read and write.
     """
     folder = os.environ.get(_RENDEZVOUS_DIRECTORY) if options.hosts else options.socket.parent
     if not folder:
@@ -70,7 +70,6 @@ def run_launcher(options: argparse.Namespace, arguments: list[str]) -> int:
 
 
 def _run_all_nodes(options: argparse.Namespace, arguments: list[str]) -> int:
-    # A TCPStore listens on all interfaces unless it is given a socket.
     try:
         listener = socket.create_server((options.address, 0))
     except OSError as error:
@@ -90,11 +89,14 @@ def _run_all_nodes(options: argparse.Namespace, arguments: list[str]) -> int:
 
     from torch.distributed import TCPStore  # type: ignore[attr-defined]
 
+    # A TCPStore listens on all interfaces unless it is given a socket.
+    local = socket.create_server((store_relay.LOOPBACK, 0))
     # torchrun's own store is multi-tenant, so it shares this server while `store` is alive.
     store = TCPStore(
-        address, port, is_master=True, multi_tenant=True, master_listen_fd=listener.detach()
+        *local.getsockname(), is_master=True, multi_tenant=True, master_listen_fd=local.detach()
     )
-    return run_node(options, hosts.Node(0, store.port), arguments, watchers)
+    store_relay.admit(listener, store.port, secret)
+    return run_node(options, hosts.Node(0, port), arguments, watchers, store.port)
 
 
 def run_node(
@@ -102,9 +104,16 @@ def run_node(
     node: hosts.Node,
     arguments: list[str],
     watchers: list[threading.Thread],
+    store_port: int | None = None,
 ) -> int:
-    """Runs torchrun in this process until one of its ranks dies, and returns the exit status."""
+    """Runs torchrun in this process until one of its ranks dies, and returns the exit status.
+
+    Only the launcher has the store, and passes its loopback port.
+    """
     local_address, interface = hosts.route_to(options.address, node.port)
+    if store_port is None:
+        secret = bytes.fromhex(os.environ[hosts.SECRET_VARIABLE])
+        store_port = store_relay.local_port(options.address, node.port, secret)
 
     from torch.distributed import run
     from torch.distributed.elastic.multiprocessing.api import SignalException
@@ -119,8 +128,8 @@ def run_node(
         f"--nnodes={1 + len(options.hosts)}",
         f"--node-rank={node.index}",
         f"--nproc-per-node={options.ranks}",
-        f"--master-addr={options.address}",
-        f"--master-port={node.port}",
+        f"--master-addr={store_relay.LOOPBACK}",
+        f"--master-port={store_port}",
         f"--local-addr={local_address}",
         f"--log-dir={os.devnull}",
     ]
