@@ -1,9 +1,12 @@
 #include "policy/llm/free_sampling_check.h"
 
 #include <algorithm>
+#include <array>
 #include <condition_variable>
+#include <optional>
 #include <vector>
 
+#include "common/runtime/log.h"
 #include "common/serving/core/reply_json.h"
 #include "common/serving/core/special_tokens.h"
 #include "common/serving/http_call.h"
@@ -11,7 +14,10 @@
 namespace warpsmith {
 namespace {
 
-constexpr const char* kToolCallOpener = "<tool_call>";
+// Each of these opens a tool call in some family of models.
+constexpr auto kToolCallOpeners = std::to_array<const char*>(
+    {"<tool_call>", "[TOOL_CALLS]", "<|python_tag|>", "<|tool_calls_section_begin|>",
+     "<|tool_call_start|>", "<minimax:tool_call>", "<\uFF5Ctool\u2581calls\u2581begin\uFF5C>"});
 constexpr int64_t kForcedTokens = 4;
 constexpr int kLargestLogitBias = 100;
 constexpr Duration kRecheckSampling = std::chrono::seconds(10);
@@ -42,20 +48,35 @@ Result<std::vector<int32_t>> SampleWithBias(const ModelServer& model, const Serv
   return ReadReply(JsonLine(response)).value_or(ModelReply()).ids;
 }
 
+// Returns the first opener that is a single token of the model.
+Result<std::optional<int32_t>> FindOpener(const ModelServer& model, const ServerCall& call) {
+  for (const char* opener : kToolCallOpeners) {
+    const auto lookup = SpecialTokens::TokenizeRequest(*model.dialect, model.model, opener);
+    if (!lookup) break;
+    ASSIGN_OR_RETURN(const Json tokenized, AskForCheck(call, "/tokenize", *lookup));
+    const Json* tokens = Member(tokenized, "tokens", Json::value_t::array);
+    if (tokens != nullptr && tokens->size() == 1 && tokens->front().is_number_unsigned())
+      return tokens->front().get<int32_t>();
+  }
+  return std::nullopt;
+}
+
+std::string Inconclusive(const char* why) {
+  return std::string("it is unknown whether its tool parser constrains decoding, because ") + why +
+         "; if it does, the sampler gap grows in runs with tools";
+}
+
 }  // namespace
 
-Status CheckFreeSampling(const ModelServer& model, const ServerCall& call) {
-  const auto lookup = SpecialTokens::TokenizeRequest(*model.dialect, model.model, kToolCallOpener);
-  if (!lookup) return {};
-  ASSIGN_OR_RETURN(const Json tokenized, AskForCheck(call, "/tokenize", *lookup));
-  const Json* tokens = Member(tokenized, "tokens", Json::value_t::array);
-  if (tokens == nullptr || tokens->size() != 1 || !tokens->front().is_number_unsigned()) return {};
-  const auto token = tokens->front().get<int32_t>();
-  const std::vector<int32_t> forced(kForcedTokens, token);
-  ASSIGN_OR_RETURN(const auto with_tools, SampleWithBias(model, call, token, true));
-  if (with_tools.empty() || with_tools == forced) return {};
-  ASSIGN_OR_RETURN(const auto without_tools, SampleWithBias(model, call, token, false));
-  if (without_tools != forced) return {};
+Result<std::string> CheckFreeSampling(const ModelServer& model, const ServerCall& call) {
+  ASSIGN_OR_RETURN(const auto token, FindOpener(model, call));
+  if (!token) return Inconclusive("no known opener of a tool call is one token of this model");
+  const std::vector<int32_t> forced(kForcedTokens, *token);
+  ASSIGN_OR_RETURN(const auto with_tools, SampleWithBias(model, call, *token, true));
+  if (with_tools == forced) return "";
+  if (with_tools.empty()) return Inconclusive("it rejects a request with tools and logit_bias");
+  ASSIGN_OR_RETURN(const auto without_tools, SampleWithBias(model, call, *token, false));
+  if (without_tools != forced) return Inconclusive("it ignores logit_bias");
   return Fail(
       ErrorCode::kInvalidInput,
       std::string("its tool parser constrains decoding, but training needs free sampling: ") +
@@ -81,10 +102,12 @@ void FreeSamplingCheck::Run(const std::stop_token& stop) {
   std::condition_variable_any stopped;
   while (!stop.stop_requested()) {
     std::erase_if(unchecked, [&](const Replica& replica) {
-      const Status free = CheckFreeSampling(model_, [&](const auto& path, const auto& body) {
+      const auto free = CheckFreeSampling(model_, [&](const auto& path, const auto& body) {
         return CallServer(replica.server, path, body, stop);
       });
       if (!free && free.error().code == ErrorCode::kUnavailable) return false;
+      if (free && !free->empty())
+        LogWarn("free_sampling_unchecked", {{"url", replica.server.url}, {"why", *free}});
       const std::lock_guard lock(mutex_);
       if (!free) problem_ = free.error().message;
       return true;

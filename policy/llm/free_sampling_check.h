@@ -18,9 +18,11 @@
 
 namespace warpsmith {
 
+// Returns "" if the server samples freely, and else why the check cannot tell.
 // kInvalidInput: the server constrains decoding, and the message has the remedy. kUnavailable: the
 // server gave no answer. `call` reaches the server with its API key.
-[[nodiscard]] Status CheckFreeSampling(const ModelServer& model, const ServerCall& call);
+[[nodiscard]] Result<std::string> CheckFreeSampling(const ModelServer& model,
+                                                    const ServerCall& call);
 
 // Runs the check on each replica, on a thread of its own, until each has answered. Thread-safe.
 class FreeSamplingCheck {

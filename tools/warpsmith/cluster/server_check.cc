@@ -160,10 +160,10 @@ class ReplicaCheck {
   }
 
   void CheckDecodingWithTools() {
-    const Status free = CheckFreeSampling(model_, [&](const auto& path, const auto& body) {
+    const auto free = CheckFreeSampling(model_, [&](const auto& path, const auto& body) {
       return CallServer(replica_.server, path, body);
     });
-    if (!free) Note("tools", free.error().message);
+    if (!free || !free->empty()) Note("tools", free ? *free : free.error().message);
   }
 
   // An external trainer's checkpoints are not loaded here, because workers may be sampling.
