@@ -24,7 +24,7 @@ constexpr Duration kLookupTimeout = std::chrono::seconds(30);
 constexpr Duration kRecheckKvCache = std::chrono::seconds(5);  // Idle reservations expire.
 constexpr size_t kMostLoadBytes = 16 << 20;
 constexpr Duration kLongestRetryAfter = std::chrono::minutes(5);
-constexpr Duration kAvoidReplica = std::chrono::seconds(10);  // after it was unavailable
+constexpr Duration kReviewInterval = std::chrono::milliseconds(500);
 constexpr Duration kProgressReportInterval = std::chrono::seconds(5);
 // This sets the timeout of a call without a limit, and bounds the estimate of its cost.
 constexpr int64_t kUnlimitedReplyTokens = 128'000;
@@ -62,9 +62,9 @@ EpisodeCache::EpisodeCache(bool extends)
     : conversation(extends ? std::optional(NextConversationId()) : std::nullopt) {}
 
 struct ModelClient::Question {
-  uint64_t id = 0;
   const ModelServer* server = nullptr;
-  std::vector<size_t> replicas;
+  RoutedRequest route;
+  bool is_probe = false;  // It copies another question, and its reply is discarded.
   bool waits_if_down = true;
   ReplicaCall call;
   Duration timeout{};
@@ -88,8 +88,14 @@ struct ModelClient::Question {
   TimePoint progress_reported{};
   bool has_streamed = false;
 
-  [[nodiscard]] std::optional<KvReservations::ConversationId> conversation() const {
-    return call.cached ? call.cached->conversation : std::nullopt;
+  // Returns `route`, with what has changed since the last call.
+  const RoutedRequest& Route() {
+    if (call.cached) route.cached = call.cached->replica;
+    if (!call.weights) return route;
+    if (auto serving = call.weights->Among(route.preferred); !serving.empty())
+      route.with_weights = std::move(serving);
+    route.weights_since = call.weights->since();
+    return route;
   }
   // A lookup samples nothing, so it takes no slot of a replica.
   [[nodiscard]] bool is_lookup() const { return call.lists_models || !tokenize_request.empty(); }
@@ -115,15 +121,13 @@ struct ModelClient::Question {
   [[nodiscard]] bool loads_model() const {
     return call.lists_models && server->training.server == "embedded";
   }
-  // Tells the pool that the try has ended, with a reply or without one.
-  void EndTry(ReplicaPool& pool, const ModelReply* reply) const {
+  // Tells the router that the try has ended, with a reply or without one.
+  void EndTry(ReplicaRouter& router, const ModelReply* reply) const {
     if (is_lookup()) return;
-    pool.Ended(replica_index, reply != nullptr);
+    std::optional<ReplicaRouter::Reply> sizes;
+    if (reply != nullptr) sizes = {reply->prompt_tokens, reply->tokens};
+    router.Ended(Now(), route, replica_index, began, sizes);
     if (reply != nullptr && call.cached) call.cached->replica = replica_index;
-    if (const auto own = conversation(); own && reply != nullptr)
-      pool.reservations().Replied(Now(), *own, reply->prompt_tokens, reply->tokens);
-    else if (own)
-      pool.reservations().Release(*own);
   }
   // Returns false to end the transfer.
   [[nodiscard]] bool Receive(std::string_view bytes) {
@@ -180,7 +184,7 @@ struct ModelClient::Loop {
   CURLM* multi = curl_multi_init();
   std::map<CURL*, std::shared_ptr<Question>> open;
   std::map<CURL*, std::unique_ptr<LoadPoll>> polls;
-  std::map<const Replica*, TimePoint> avoided_until;
+  TimePoint next_review{};
   std::map<const ModelServer*, TimePoint> last_output;  // It is TimePoint() before the first.
 
   ~Loop() {
@@ -189,20 +193,6 @@ struct ModelClient::Loop {
     open.clear();
     polls.clear();
     curl_multi_cleanup(multi);
-  }
-  TimePoint AvoidedUntil(const Question& question, size_t replica) {
-    return avoided_until[&question.server->replicas.at(replica)];
-  }
-  // Returns the replicas that are not avoided, or else the one that has been avoided longest.
-  std::vector<size_t> Candidates(const Question& question, TimePoint now) {
-    const auto until = [&](size_t replica) { return AvoidedUntil(question, replica); };
-    std::vector<size_t> candidates = question.replicas;
-    std::erase_if(candidates, [&](size_t replica) { return until(replica) > now; });
-    if (candidates.empty()) candidates.push_back(std::ranges::min(question.replicas, {}, until));
-    return candidates;
-  }
-  bool CanFailOver(const Question& question) {
-    return AvoidedUntil(question, Candidates(question, Now()).front()) <= Now();
   }
   // The questions of a run mostly have the same words, so one lookup at a time serves them all.
   [[nodiscard]] bool IsLookingUpWord(const SpecialTokens* tokens) const {
@@ -281,9 +271,11 @@ ModelClient::~ModelClient() {
 void ModelClient::Ask(uint64_t id, const ModelServer& server, std::vector<size_t> replicas,
                       bool waits_if_down, ReplicaCall call, Done done) {
   auto question = std::make_shared<Question>();
-  question->id = id;
   question->server = &server;
-  question->replicas = std::move(replicas);
+  question->route = {.id = id,
+                     .preferred = replicas,
+                     .with_weights = std::move(replicas),
+                     .conversation = call.cached ? call.cached->conversation : std::nullopt};
   question->waits_if_down = waits_if_down;
   if (call.max_tokens <= 0) call.max_tokens = kUnlimitedReplyTokens;
   question->timeout = server.ReplyTimeout(call.max_tokens);
@@ -295,7 +287,7 @@ void ModelClient::Ask(uint64_t id, const ModelServer& server, std::vector<size_t
     const std::lock_guard lock(mutex_);
     const bool follows_load =
         !server.training.base.empty() && FindLoadRoute(server.dialect->name) != nullptr;
-    pools_.try_emplace(
+    routers_.try_emplace(
         &server, ReplicaPool::Options{server.replicas.size(), server.concurrency, follows_load},
         Now());
     unsent_[id] = questions_[id] = std::move(question);
@@ -309,59 +301,113 @@ void ModelClient::Drop(uint64_t id) {
     const auto found = questions_.find(id);
     if (found == questions_.end()) return;
     found->second->dropped = true;
-    if (const auto conversation = found->second->conversation())
-      pools_.at(found->second->server).reservations().Release(*conversation);
+    if (const auto conversation = found->second->route.conversation)
+      routers_.at(found->second->server).pool().reservations().Release(*conversation);
     if (unsent_.erase(id) == 0) dropped_.push_back(found->second);
     questions_.erase(found);
   }
   curl_multi_wakeup(loop_->multi);
 }
 
+void ModelClient::Wake() { curl_multi_wakeup(loop_->multi); }
+
 void ModelClient::EndEpisode(const ModelServer& server, const EpisodeCache& cache) {
   {
     const std::lock_guard lock(mutex_);
-    const auto pool = pools_.find(&server);
-    if (pool == pools_.end() || !cache.conversation) return;
-    pool->second.reservations().Release(*cache.conversation);
+    const auto router = routers_.find(&server);
+    if (router == routers_.end() || !cache.conversation) return;
+    router->second.pool().reservations().Release(*cache.conversation);
   }
   curl_multi_wakeup(loop_->multi);
 }
 
 std::optional<ServerLoad> ModelClient::LoadOf(const ModelServer& server) {
   const std::lock_guard lock(mutex_);
-  const auto pool = pools_.find(&server);
-  if (pool == pools_.end()) return std::nullopt;
-  return pool->second.Load(static_cast<size_t>(std::ranges::count_if(
+  const auto router = routers_.find(&server);
+  if (router == routers_.end()) return std::nullopt;
+  return router->second.pool().Load(static_cast<size_t>(std::ranges::count_if(
       unsent_, [&](const auto& unsent) { return unsent.second->server == &server; })));
 }
 
+void ModelClient::Abandon(Question& question) {
+  question.ReadResponse(ResponseReader::TransferEnd::kAbandoned, "");
+  if (question.is_probe)
+    EndProbe(question, std::nullopt);
+  else
+    question.EndTry(routers_.at(question.server), nullptr);
+  loop_->End(question.transfer->easy());
+}
+
 void ModelClient::EndDropped() {
-  for (const std::shared_ptr<Question>& question : std::exchange(dropped_, {})) {
-    if (!question->transfer) continue;
-    question->ReadResponse(ResponseReader::TransferEnd::kAbandoned, "");
-    if (!question->is_lookup()) pools_.at(question->server).Ended(question->replica_index, false);
-    loop_->End(question->transfer->easy());
+  for (const std::shared_ptr<Question>& question : std::exchange(dropped_, {}))
+    if (question->transfer) Abandon(*question);
+}
+
+// A moved request keeps its seed, so the move does not favor short replies.
+void ModelClient::ReviewReplicas() {
+  const TimePoint now = Now();
+  if (now < NextReview()) return;
+  loop_->next_review = now + kReviewInterval;
+  for (auto& [server, router] : routers_)
+    for (const auto& [replica, why] : router.health().Review(now))
+      LogWarn("replica_sick",
+              {{"model", server->name}, {"replica", replica}, {"why", std::string(why)}});
+  std::vector<std::shared_ptr<Question>> leaving;
+  for (const auto& [easy, question] : loop_->open) {
+    ReplicaRouter& router = routers_.at(question->server);
+    const size_t replica = question->replica_index;
+    if (!router.health().is_sick(replica) || question->has_streamed) continue;
+    if (question->is_probe ? router.health().IsProbeOverdue(now, replica)
+                           : router.ShouldMove(now, question->Route(), replica))
+      leaving.push_back(question);
+  }
+  for (const std::shared_ptr<Question>& question : leaving) {
+    Abandon(*question);
+    if (!question->is_probe) unsent_[question->route.id] = question;
   }
 }
 
-bool ModelClient::StartQuestion(TimePoint now, const std::shared_ptr<Question>& question) {
+TimePoint ModelClient::NextReview() const {
+  const auto has_peers = [](const auto& one) { return one.second->server->replicas.size() > 1; };
+  return std::ranges::any_of(loop_->open, has_peers) ? loop_->next_review : TimePoint::max();
+}
+
+void ModelClient::StartProbe(TimePoint now, const Question& model) {
+  const auto replica = routers_.at(model.server).health().StartProbe(now);
+  if (!replica) return;
+  auto probe = std::make_shared<Question>();
+  probe->server = model.server;
+  probe->is_probe = true;
+  probe->call = {.dialect = model.call.dialect,
+                 .body = model.call.body,
+                 .max_tokens = model.call.max_tokens,
+                 .headers = model.call.headers,
+                 .bill = model.call.bill,
+                 .weights = model.call.weights};
+  probe->timeout = model.timeout;
+  loop_->Begin(probe, *replica);
+}
+
+void ModelClient::EndProbe(const Question& probe, const std::optional<ModelReply>& reply) {
+  std::optional<TimedReply> timed;
+  if (reply) timed = {Now() - probe.began, reply->tokens};
+  if (routers_.at(probe.server).health().ProbeEnded(Now(), probe.replica_index, timed))
+    LogInfo("replica_recovered", {{"model", probe.server->name}, {"replica", probe.replica_index}});
+}
+
+ReplicaRouter::Choice ModelClient::StartQuestion(TimePoint now,
+                                                 const std::shared_ptr<Question>& question) {
   question->PrepareNextTry();
-  if (question->is_lookup()) {
-    const SpecialTokens* tokens = question->call.special_tokens.get();
-    if (tokens != nullptr && loop_->IsLookingUpWord(tokens)) return false;
-    loop_->Begin(question, loop_->Candidates(*question, now).front());
-    return true;
-  }
-  ReplicaPool& pool = pools_.at(question->server);
-  const CachedReplica& cached = question->call.cached;
-  const auto conversation = question->conversation();
-  const auto replica = pool.Choose(now, loop_->Candidates(*question, now),
-                                   cached ? cached->replica : std::nullopt, conversation);
-  if (!replica) return false;
-  pool.Started(*replica);
-  if (conversation) pool.reservations().Started(*conversation, *replica);
-  loop_->Begin(question, *replica);
-  return true;
+  ReplicaRouter& router = routers_.at(question->server);
+  const SpecialTokens* tokens = question->call.special_tokens.get();
+  if (question->is_lookup() && tokens != nullptr && loop_->IsLookingUpWord(tokens)) return {};
+  const ReplicaRouter::Choice choice =
+      question->is_lookup() ? ReplicaRouter::Choice{router.ForLookup(now, question->Route())}
+                            : router.Start(now, question->Route());
+  if (!choice.replica) return choice;
+  loop_->Begin(question, *choice.replica);
+  if (!question->is_lookup()) StartProbe(now, *question);
+  return choice;
 }
 
 TimePoint ModelClient::StartQuestions() {
@@ -369,12 +415,15 @@ TimePoint ModelClient::StartQuestions() {
   TimePoint next = TimePoint::max();
   const size_t started = std::erase_if(unsent_, [&](const auto& unsent) {
     const TimePoint not_before = unsent.second->not_before;
-    if (not_before > now) next = std::min(next, not_before);
-    return not_before <= now && StartQuestion(now, unsent.second);
+    const ReplicaRouter::Choice choice = not_before > now
+                                             ? ReplicaRouter::Choice{.ask_again = not_before}
+                                             : StartQuestion(now, unsent.second);
+    next = std::min(next, choice.ask_again);
+    return choice.replica.has_value();
   });
   // Conversations wait in the order of their age, so one that was passed over may be next now.
-  for (auto& [server, pool] : pools_)
-    if (pool.reservations().has_waiting())
+  for (auto& [server, router] : routers_)
+    if (router.pool().reservations().has_waiting())
       next = std::min(next, started > 0 ? now : now + kRecheckKvCache);
   return next;
 }
@@ -382,7 +431,8 @@ TimePoint ModelClient::StartQuestions() {
 TimePoint ModelClient::StartPolls() {
   const TimePoint now = Now();
   TimePoint next = TimePoint::max();
-  for (auto& [server, pool] : pools_) {
+  for (auto& [server, router] : routers_) {
+    ReplicaPool& pool = router.pool();
     for (size_t replica = 0; replica < server->replicas.size(); ++replica) {
       if (const TimePoint due = pool.PollDue(replica).value_or(TimePoint::max()); due > now) {
         next = std::min(next, due);
@@ -398,7 +448,9 @@ TimePoint ModelClient::StartPolls() {
 void ModelClient::EndPoll(void* easy, bool answered) {
   const std::unique_ptr<Loop::LoadPoll> poll = std::move(loop_->polls.extract(easy).mapped());
   curl_multi_remove_handle(loop_->multi, easy);
-  ReplicaPool& pool = pools_.at(poll->server);
+  ReplicaRouter& router = routers_.at(poll->server);
+  router.health().Polled(Now(), poll->replica, answered);
+  ReplicaPool& pool = router.pool();
   long status = 0;
   curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
   if (!answered || KindOfStatus(static_cast<int>(status)) == TryEnd::Kind::kAway)
@@ -418,7 +470,7 @@ void ModelClient::EndWordLookup(const std::shared_ptr<Question>& question,
   if (!question->call.special_tokens->Learn(question->doubtful_words.back(), response))
     question->doubtful_words.clear();
   question->tries.reset();
-  unsent_[question->id] = question;
+  unsent_[question->route.id] = question;
 }
 
 namespace {
@@ -455,17 +507,26 @@ void ModelClient::EndTransfer(void* easy, ResponseReader::TransferEnd transfer,
   if (question->is_lookup()) AcceptAnyResponse(result, lookup);
   const TryEnd end = result.end;
   const bool away = end.kind == TryEnd::Kind::kAway;
-  if (away) loop_->avoided_until[question->replica] = Now() + kAvoidReplica;
-  const bool fails_over = away && loop_->CanFailOver(*question);
   loop_->End(easy);
+  if (question->is_probe) {
+    const std::lock_guard lock(mutex_);
+    return EndProbe(*question, result.reply);
+  }
   TimePoint& last_output = *question->servers_last_output;
   if (result.reply && !question->is_lookup()) last_output = Now();
   const bool has_generated = last_output != TimePoint();
   AfterTry after;
   {
     const std::lock_guard lock(mutex_);
-    question->EndTry(pools_.at(&server), result.reply ? &*result.reply : nullptr);
+    ReplicaRouter& router = routers_.at(&server);
+    question->EndTry(router, result.reply ? &*result.reply : nullptr);
+    const size_t replica = question->replica_index;
+    if (away) router.Unavailable(Now(), replica);
+    const bool broke = end.kind == TryEnd::Kind::kBroken;
+    if (broke) question->route.failed.push_back({replica, question->began});
     if (question->dropped) return;
+    const bool fails_over =
+        (away || broke) && router.CanFailOver(Now(), question->Route(), replica);
     after = question->tries->After(Now(), end,
                                    has_generated ? std::optional(last_output) : std::nullopt);
     if (away && end.status == 0 && !fails_over && !question->waits_if_down)
@@ -478,8 +539,8 @@ void ModelClient::EndTransfer(void* easy, ResponseReader::TransferEnd transfer,
     if (!question->tokenize_request.empty() && !away && after != AfterTry::kAgain)
       return EndWordLookup(question, lookup);
     question->not_before = Now() + (fails_over ? Duration() : question->tries->wait());
-    if (after == AfterTry::kAgain) unsent_[question->id] = question;
-    if (after != AfterTry::kAgain) questions_.erase(question->id);
+    if (after == AfterTry::kAgain) unsent_[question->route.id] = question;
+    if (after != AfterTry::kAgain) questions_.erase(question->route.id);
   }
   if (after != AfterTry::kDone && !(end.kind == TryEnd::Kind::kPaused && after == AfterTry::kAgain))
     LogWarn("model_did_not_reply", {{"model", server.name},
@@ -519,7 +580,9 @@ void ModelClient::Run() {
       const std::lock_guard lock(mutex_);
       if (stopping_) break;
       EndDropped();
+      ReviewReplicas();
       next = std::min(next, StartQuestions());
+      next = std::min(next, NextReview());
       next = std::min(next, StartPolls());
     }
     int running = 0, left = 0;

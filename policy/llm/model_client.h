@@ -1,6 +1,6 @@
 // Asks model servers, any number of questions at once, on a thread of its own. Questions start in
-// the order they came, at the replica that core/replica_pool.h chooses among those that have not
-// just been unavailable, and are tried again as core/tries.h says. The same thread polls the load
+// the order they came, and are tried again as core/tries.h says. core/replica_router.h decides
+// where each try goes, and when it moves. The same thread probes sick replicas, and polls the load
 // of the servers of models that can be trained.
 #pragma once
 
@@ -19,8 +19,9 @@
 #include "common/serving/core/special_tokens.h"
 #include "common/serving/model_list.h"
 #include "policy/llm/bill.h"
-#include "policy/llm/core/replica_pool.h"
+#include "policy/llm/core/replica_router.h"
 #include "policy/llm/response_reader.h"
+#include "policy/llm/served_weights.h"
 
 namespace warpsmith {
 
@@ -62,7 +63,7 @@ struct EpisodeCache {
   std::optional<size_t> replica;  // It served the last request. Only the client's thread uses it.
   // The last request used this adapter. Only ModelSampler uses these, under its lock.
   std::optional<WeightsAnnouncement> adapter;
-  std::shared_ptr<const void> adapter_pin;
+  std::shared_ptr<const ServedWeights> adapter_pin;
 };
 using CachedReplica = std::shared_ptr<EpisodeCache>;
 
@@ -81,6 +82,8 @@ struct ReplicaCall {
   std::shared_ptr<Bill> bill = {};  // It gets the tokens of every try, even of a dropped call.
   // It runs on the client's thread every few seconds while the reply grows or the call is retried.
   std::function<void()> progressed = {};
+  // If it is set, the call goes only to the replicas that serve these weights, while there are any.
+  std::shared_ptr<const ServedWeights> weights = {};
 };
 
 class ModelClient {
@@ -99,6 +102,8 @@ class ModelClient {
            ReplicaCall call, Done done);
   // Its answer is not called once this has returned, unless it is being called just now.
   void Drop(uint64_t id);
+  // Starts the questions that can start because a replica has loaded weights. Thread-safe.
+  void Wake();
   // Frees the episode's room in the server's KV cache. Thread-safe.
   void EndEpisode(const ModelServer& server, const EpisodeCache& cache);
   // Returns nothing before the server's first question. Thread-safe.
@@ -115,7 +120,13 @@ class ModelClient {
   // These need `mutex_`. The first two return when they are next due.
   TimePoint StartQuestions();
   TimePoint StartPolls();
-  [[nodiscard]] bool StartQuestion(TimePoint now, const std::shared_ptr<Question>& question);
+  [[nodiscard]] ReplicaRouter::Choice StartQuestion(TimePoint now,
+                                                    const std::shared_ptr<Question>& question);
+  void ReviewReplicas();
+  [[nodiscard]] TimePoint NextReview() const;
+  void StartProbe(TimePoint now, const Question& model);
+  void EndProbe(const Question& probe, const std::optional<ModelReply>& reply);
+  void Abandon(Question& question);
   void EndDropped();
   void EndPoll(void* easy, bool answered);
   void EndWordLookup(const std::shared_ptr<Question>& question, const std::string& response);
@@ -125,7 +136,7 @@ class ModelClient {
   std::map<uint64_t, std::shared_ptr<Question>> questions_;
   std::map<uint64_t, std::shared_ptr<Question>> unsent_;  // These are in the order they came.
   std::vector<std::shared_ptr<Question>> dropped_;
-  std::map<const ModelServer*, ReplicaPool> pools_;
+  std::map<const ModelServer*, ReplicaRouter> routers_;
 
   std::unique_ptr<Loop> loop_;
   std::thread thread_;

@@ -38,6 +38,7 @@ class HeldServer {
   void Release() { releases_.Push(1); }
   // Refuses the next requests as vLLM does during `/pause?mode=wait`.
   void PauseFor(int requests) { paused_for_ = requests; }
+  void FailRequests() { fails_ = true; }
   [[nodiscard]] int polls() const { return polls_; }
 
  private:
@@ -45,6 +46,7 @@ class HeldServer {
     const bool is_poll = request.path == "/metrics";
     if (!is_poll && paused_for_-- > 0)
       return {503, R"({"error":{"message":"Generation is paused. Please retry."}})"};
+    if (!is_poll && fails_) return {500, R"({"error":{"message":"Internal server error"}})"};
     const std::string body = is_poll ? Gauges() : Complete();
     return {body.empty() ? 404 : 200, body};
   }
@@ -66,6 +68,7 @@ class HeldServer {
   const std::optional<int> slots_;
   BoundedQueue<int> arrivals_{1000}, releases_{1000};
   std::atomic<int> open_ = 0, polls_ = 0, paused_for_ = 0;
+  std::atomic<bool> fails_ = false;
   int port_ = 0;
   std::jthread http_;
 };
@@ -131,6 +134,17 @@ TEST_F(ModelClientTest, APausedReplicaKeepsItsRequestAndCausesNoBackoff) {
   Ask({0, 1});
   paused.AwaitRequests(1);
   Reply(paused);
+}
+
+TEST_F(ModelClientTest, ARetryGoesToAnotherReplicaWithoutBackoff) {
+  HeldServer broken;
+  HeldServer other;
+  model_.replicas = {broken.AsReplica(), other.AsReplica()};
+  model_.rules.backoff = model_.rules.longest_backoff = model_.rules.patience / 2;
+  broken.FailRequests();
+  Ask({0, 1});
+  other.AwaitRequests(1);
+  Reply(other);
 }
 
 TEST_F(ModelClientTest, ADroppedRequestIsBilled) {

@@ -101,11 +101,13 @@ std::optional<WeightsAnnouncement> AnnouncementOf(const PolicyVersion& version,
 
 // A server's prefix cache belongs to one adapter, so a conversation stays with its adapter for a
 // few steps. That does not change the episode's age, which its oldest token sets.
-void KeepAdapter(EpisodeCache& cache, bool was_missing, PushedWeights::Route& route) {
+void KeepAdapter(EpisodeCache& cache, bool was_missing, std::span<const size_t> preferred,
+                 PushedWeights::Route& route) {
   if (!cache.conversation || route.weights.kind != WeightsKind::kAdapter) return;
   const PolicyVersion& newest = route.weights.version;
   if (cache.adapter && !was_missing && cache.adapter->version.incarnation == newest.incarnation &&
-      cache.adapter->version.step + kStepsWithOneAdapter >= newest.step) {
+      cache.adapter->version.step + kStepsWithOneAdapter >= newest.step &&
+      !cache.adapter_pin->Among(preferred).empty()) {
     route.weights = *cache.adapter;
     route.pin = cache.adapter_pin;
   } else {
@@ -233,8 +235,8 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
                                      : Fail(ErrorCode::kNotFound, "the run has no weights yet"));
       }
       if (route->replicas.empty()) return waiting.push_back(std::move(pending));
-      if (request.cached && !request.exact_version) KeepAdapter(*request.cached, recheck, *route);
-      replicas = std::move(route->replicas);
+      if (request.cached && !request.exact_version)
+        KeepAdapter(*request.cached, recheck, replicas, *route);
       if (is_trained) RequestTrainedWeights(route->weights, request.prompt);
       pending.weights = std::move(route->weights);
       pending.pin = std::move(route->pin);
@@ -252,6 +254,7 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
     // The embedded server keeps a message's text as text by itself.
     if (server.training.server != "embedded" && dialect->api != ModelApi::kCompletions)
       call.special_tokens = special_tokens;
+    call.weights = pending.pin;
     call.bill = request.bill;
     call.progressed = [to = listener, id = request.id] {
       to->Call(&Policy::Listener::progressed, id);
@@ -280,6 +283,7 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
     std::vector<Pending> all = std::exchange(waiting, {});
     lock.unlock();
     for (Pending& pending : all) Dispatch(std::move(pending), false);
+    client.Wake();
   }
 
   void Answered(Pending pending, ModelAnswer answer, std::span<const SetAsideItems> failed_tries) {

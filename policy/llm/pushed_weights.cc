@@ -25,9 +25,10 @@ PushedWeights::PushedWeights(size_t replicas, Push push, std::function<void()> c
 void PushedWeights::Follow(const WeightsAnnouncement& weights) {
   const std::lock_guard lock(mutex_);
   weights_ = weights;
-  pin_ = std::make_shared<const PolicyVersion>(weights.version);
+  const auto served = std::make_shared<ServedWeights>(weights.version, replicas_.size());
+  pin_ = served;
   std::erase_if(pins_, [](const auto& pin) { return pin.second.expired(); });
-  pins_.emplace(weights.version.step, pin_);
+  pins_.emplace(weights.version.step, served);
   for (ReplicaState& replica : replicas_)
     if (replica.loaded && !IsWithinStaleness(replica.loaded->weights.version))
       replica.loaded.reset();
@@ -51,7 +52,24 @@ void PushedWeights::Recheck() {
 
 void PushedWeights::ForgetLoaded() {
   forgotten_round_ = round_;
-  for (ReplicaState& replica : replicas_) replica.loaded.reset();
+  for (size_t replica = 0; replica < replicas_.size(); ++replica) {
+    replicas_[replica].loaded.reset();
+    UpdatePins(replica, nullptr);
+  }
+}
+
+// A replica keeps a pinned adapter, but may have skipped it. A reply from full weights names them,
+// so newer ones serve too.
+void PushedWeights::UpdatePins(size_t replica, const WeightsAnnouncement* loaded) {
+  for (const auto& [step, weak] : pins_) {
+    const std::shared_ptr<ServedWeights> served = weak.lock();
+    if (!served) continue;
+    if (loaded == nullptr)
+      served->Remove(replica);
+    else if (served->version() == loaded->version ||
+             (loaded->kind != WeightsKind::kAdapter && served->version() < loaded->version))
+      served->Add(SystemClock().Now(), replica);
+  }
 }
 
 bool PushedWeights::IsWithinStaleness(const PolicyVersion& version) const {
@@ -81,31 +99,23 @@ std::optional<PushedWeights::Route> PushedWeights::RouteFor(
   const std::lock_guard lock(mutex_);
   if (!weights_) return std::nullopt;
   Route route{.weights = *weights_, .pin = pin_};
-  std::optional<size_t> awaited;
+  bool is_found = false, is_awaited = false;
   std::string unreachable;
   for (const size_t index : preferred) {
-    const std::optional<Status>& pushed = replicas_.at(index).pushed;
-    if (!pushed) {
-      if (!awaited && route.replicas.empty()) awaited = index;
-    } else if (*pushed) {
-      route.replicas.push_back(index);
-    } else {
+    const auto& [pushed, due, loaded] = replicas_.at(index);
+    if (pushed && !*pushed)
       (IsUnreachable(pushed) ? unreachable : route.problem) = pushed->error().message;
+    is_awaited = is_awaited || !pushed;
+    if (is_found) continue;
+    if (!pushed && oldest && loaded && loaded->weights.version >= *oldest) {
+      route.weights = loaded->weights;
+      route.pin = loaded->pin;
+      is_found = true;
     }
+    is_found = is_found || (pushed && *pushed);
   }
-  if (route.problem.empty() && !awaited && route.replicas.empty()) route.problem = unreachable;
-  if (awaited || !route.problem.empty()) route.replicas.clear();
-  if (!awaited || !route.problem.empty() || !oldest) return route;
-  const std::optional<Loaded>& loaded = replicas_[*awaited].loaded;
-  if (!loaded || loaded->weights.version < *oldest) return route;
-  route = {.weights = loaded->weights, .pin = loaded->pin};
-  // A replica with a newer adapter may have skipped this one. A reply from full weights names them.
-  for (const size_t index : preferred)
-    if (const std::optional<Loaded>& other = replicas_[index].loaded;
-        other && (other->weights.version == loaded->weights.version ||
-                  (loaded->weights.kind != WeightsKind::kAdapter &&
-                   other->weights.version > loaded->weights.version)))
-      route.replicas.push_back(index);
+  if (route.problem.empty() && is_found) route.replicas = route.pin->Among(preferred);
+  if (route.problem.empty() && !is_found && !is_awaited) route.problem = unreachable;
   return route;
 }
 
@@ -130,6 +140,8 @@ void PushedWeights::Run(size_t replica, const std::stop_token& stop) {
     lock.lock();
     ReplicaState& state = replicas_[replica];
     state.loaded.reset();
+    if (!pushed || round >= forgotten_round_)
+      UpdatePins(replica, pushed ? &pushing.weights : nullptr);
     if (pushed && round >= forgotten_round_ && IsWithinStaleness(pushing.weights.version))
       state.loaded = std::move(pushing);
     if (!new_round()) {

@@ -21,6 +21,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/result.h"
+#include "policy/llm/served_weights.h"
 #include "schema/worker.h"
 
 namespace warpsmith {
@@ -35,7 +36,7 @@ class PushedWeights {
 
   // While a copy of a version's pin exists, every push lists the version in `steps_in_use`.
   // The puller then keeps its adapter, however long a reply takes.
-  using Pin = std::shared_ptr<const void>;
+  using Pin = std::shared_ptr<const ServedWeights>;
 
   // Where a request can go now. With neither replicas nor a problem, it has to wait for a push.
   struct Route {
@@ -54,9 +55,8 @@ class PushedWeights {
   void KeepAlive();
   // Pushes again before the next request, because a server has answered without the weights.
   void Recheck();
-  // Returns nothing before the first Follow. A request waits for its preferred replica unless that
-  // one cannot be reached, which keeps the prefix cache's hits across versions.
-  // Without `oldest`, the request accepts only the newest weights.
+  // Returns nothing before the first Follow. The weights are those of the first preferred replica
+  // that has acceptable ones. Without `oldest`, the request accepts only the newest weights.
   [[nodiscard]] std::optional<Route> RouteFor(std::span<const size_t> preferred,
                                               std::optional<PolicyVersion> oldest = {}) const;
 
@@ -74,6 +74,8 @@ class PushedWeights {
   void Run(size_t replica, const std::stop_token& stop);
   void PushAgain(bool keep_unreachable);
   void ForgetLoaded();
+  // Takes the weights that the replica has loaded, or null if it serves none for certain.
+  void UpdatePins(size_t replica, const WeightsAnnouncement* loaded);
   [[nodiscard]] bool IsWithinStaleness(const PolicyVersion& version) const;
   [[nodiscard]] std::vector<uint64_t> PinnedSteps() const;
 
@@ -83,8 +85,8 @@ class PushedWeights {
   mutable std::mutex mutex_;  // guards what follows
   std::condition_variable_any wake_;
   std::optional<WeightsAnnouncement> weights_;
-  Pin pin_;                                       // of `weights_`
-  std::multimap<uint64_t, Pin::weak_type> pins_;  // by step
+  Pin pin_;                                                     // of `weights_`
+  std::multimap<uint64_t, std::weak_ptr<ServedWeights>> pins_;  // by step
   uint64_t round_ = 0;            // The result of a push that began in an earlier round is dropped.
   uint64_t forgotten_round_ = 0;  // A push that began in an earlier round does not set `loaded`.
   TimePoint alive_until_{};

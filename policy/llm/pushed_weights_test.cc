@@ -43,12 +43,14 @@ class PushedWeightsTest : public ::testing::Test {
       [this] { changes_.Push(1); }, std::chrono::hours(1)};
 };
 
-TEST_F(PushedWeightsTest, ARequestWaitsForItsPreferredReplica) {
-  Answer(1, {});
+TEST_F(PushedWeightsTest, ARequestWaitsOnlyUntilAnyReplicaHasTheWeights) {
   EXPECT_THAT(RouteFor({0, 1}).replicas, ElementsAre());
   EXPECT_EQ(RouteFor({0, 1}).problem, "");
-  EXPECT_THAT(RouteFor({1, 0}).replicas, ElementsAre(1));
+  Answer(1, {});
+  const PushedWeights::Route early = RouteFor({0, 1});
+  EXPECT_THAT(early.replicas, ElementsAre(1));
   Answer(0, {});
+  EXPECT_THAT(early.pin->Among(std::array<size_t, 2>{0, 1}), ElementsAre(0, 1));
   EXPECT_THAT(RouteFor({0, 1}).replicas, ElementsAre(0, 1));
   weights_.Follow({.version = {1, 2}});
   EXPECT_THAT(RouteFor({0, 1}).replicas, ElementsAre());
@@ -112,7 +114,7 @@ TEST_F(PushedWeightsTest, ARequestMaySpillToOtherReplicasDuringAnUpdate) {
     weights_.Follow({.version = {1, step + 1}, .kind = kind, .staleness = 1});
     EXPECT_THAT(replicas(step), ElementsAre(0, 1));
     Answer(1, {});
-    EXPECT_EQ(replicas(step).size(), kind == WeightsKind::kModel ? 2U : 1U);
+    EXPECT_THAT(replicas(step), ElementsAre(0, 1));
     Answer(0, {});
   }
 }

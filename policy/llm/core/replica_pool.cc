@@ -40,11 +40,19 @@ bool ReplicaPool::IsBelowLimit(const ReplicaState& replica) const {
   return !options_.concurrency || replica.open < *options_.concurrency;
 }
 
+bool ReplicaPool::HasFreeSlot(size_t replica) const {
+  return IsBelowLimit(replicas_.at(replica)) && Excess(replicas_[replica]) < 0;
+}
+
+void ReplicaPool::Offer(TimePoint now, std::span<const size_t> replicas) {
+  last_offer_ = now;
+  for (const size_t index : replicas) replicas_.at(index).offered = now;
+}
+
 std::optional<size_t> ReplicaPool::Choose(
     TimePoint now, std::span<const size_t> candidates, std::optional<size_t> cached,
     std::optional<KvReservations::ConversationId> conversation) {
-  last_offer_ = now;
-  for (const size_t index : candidates) replicas_.at(index).offered = now;
+  Offer(now, candidates);
   std::vector<size_t> admitted;
   if (conversation) candidates = admitted = reservations_.Admit(now, *conversation, candidates);
   if (candidates.empty()) return std::nullopt;
@@ -84,10 +92,11 @@ void ReplicaPool::Ended(size_t replica, bool replied) {
   MarkChanged(state);
 }
 
-// A replica that others have filled gets no request from here, and must still be polled again.
+// A replica that others have filled gets no request from here, and a silent one ends none. Both
+// must still be polled again.
 void ReplicaPool::MarkChanged(ReplicaState& replica) {
   replica.changed = true;
-  for (ReplicaState& other : replicas_) other.changed |= other.others > 0;
+  for (ReplicaState& other : replicas_) other.changed |= other.others > 0 || other.open > 0;
 }
 
 std::optional<TimePoint> ReplicaPool::PollDue(size_t replica) const {
@@ -114,6 +123,7 @@ void ReplicaPool::Polled(size_t replica, LoadReading reading) {
   const int own = std::exchange(state.open_during_poll, {}).value_or(state.open);
   state.others = std::max(reading.running + reading.waiting - own, 0);
   state.has_queue = reading.waiting >= QueueMargin(reading.running);
+  state.decoding_share = (reading.running + 1.0) / (reading.running + reading.waiting + 1.0);
   state.reports_no_load = false;
   state.estimator.Observe(reading);
   if (!reading.kv_usage) return;

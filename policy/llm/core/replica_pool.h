@@ -38,6 +38,13 @@ class ReplicaPool {
   [[nodiscard]] std::optional<size_t> Choose(
       TimePoint now, std::span<const size_t> candidates, std::optional<size_t> cached,
       std::optional<KvReservations::ConversationId> conversation = {});
+  // These replicas could take a request now, so they count in Load. Choose includes this.
+  void Offer(TimePoint now, std::span<const size_t> replicas);
+  [[nodiscard]] bool HasFreeSlot(size_t replica) const;
+  // Returns the share of the replica's requests that were running at the last poll.
+  [[nodiscard]] double DecodingShare(size_t replica) const {
+    return replicas_.at(replica).decoding_share;
+  }
   [[nodiscard]] KvReservations& reservations() { return reservations_; }
   void Started(size_t replica);
   void Ended(size_t replica, bool replied);
@@ -61,6 +68,7 @@ class ReplicaPool {
     int open = 0;
     int others = 0;
     bool has_queue = false;
+    double decoding_share = 1;
     bool reports_no_load = false;
     TimePoint offered{};  // A request could last have gone to this replica at this time.
     bool changed = false;

@@ -1,0 +1,171 @@
+#include "policy/llm/core/replica_health.h"
+
+#include <algorithm>
+#include <chrono>
+
+namespace warpsmith {
+namespace {
+
+using FractionalSeconds = std::chrono::duration<double>;
+
+// A full replica decodes a sequence about half as fast as an empty one.
+constexpr double kSlowFactor = 2, kSickFactor = 4;
+constexpr size_t kRepliesForPace = 16, kRepliesKept = 128;
+constexpr double kOverdueFactor = 2.5;
+constexpr std::ptrdiff_t kLeastOverdueRequests = 4;
+// A pause of the worker's own process can explain anything shorter.
+constexpr Duration kLeastOverdueAge = std::chrono::seconds(5);
+constexpr Duration kLeastSlowReply = std::chrono::seconds(1);
+constexpr int kMostBlamedRequests = 3, kMostUnansweredPolls = 4;
+constexpr Duration kProbeInterval = std::chrono::seconds(10);
+constexpr Duration kLongestHold = std::chrono::minutes(5);
+
+double SecondsIn(Duration duration) { return FractionalSeconds(duration).count(); }
+
+double DecodingSeconds(const TimedReply& reply) {
+  return SecondsIn(reply.took) * reply.decoding_share;
+}
+
+// Returns the seconds per token of the last replies.
+std::optional<double> PaceOf(const std::deque<TimedReply>& replies) {
+  if (replies.size() < kRepliesForPace) return std::nullopt;
+  double seconds = 0, tokens = 0;
+  for (size_t i = replies.size() - kRepliesForPace; i < replies.size(); ++i) {
+    seconds += DecodingSeconds(replies[i]);
+    tokens += static_cast<double>(std::max<int64_t>(replies[i].tokens, 1));
+  }
+  return seconds / tokens;
+}
+
+}  // namespace
+
+void ReplicaHealth::Started(TimePoint now, size_t replica, uint64_t request) {
+  replicas_.at(replica).open[request] = now;
+}
+
+void ReplicaHealth::Ended(size_t replica, uint64_t request) {
+  replicas_.at(replica).open.erase(request);
+}
+
+void ReplicaHealth::Replied(TimePoint now, size_t replica, const TimedReply& reply,
+                            std::span<const FailedTry> failed) {
+  ReplicaRecord& own = replicas_.at(replica);
+  own.last_reply = now;
+  own.blamed_requests = own.unanswered_polls = 0;
+  own.replies.push_back(reply);
+  if (own.replies.size() > kRepliesKept) own.replies.pop_front();
+  for (size_t index = 0; index < replicas_.size(); ++index) {
+    ReplicaRecord& other = replicas_[index];
+    const auto blames = [&](const FailedTry& one) {
+      return one.replica == index && other.last_reply < one.began;
+    };
+    if (std::ranges::any_of(failed, blames)) ++other.blamed_requests;
+  }
+}
+
+void ReplicaHealth::Polled(TimePoint now, size_t replica, bool answered) {
+  ReplicaRecord& own = replicas_.at(replica);
+  own.unanswered_polls = answered ? 0 : own.unanswered_polls + 1;
+  if (own.unanswered_polls == 1) own.first_unanswered_poll = now;
+}
+
+template <typename Figure>
+std::optional<double> ReplicaHealth::OfPeers(size_t replica, const Figure& figure) const {
+  std::vector<double> figures;
+  for (size_t peer = 0; peer < replicas_.size(); ++peer)
+    if (peer != replica && !replicas_[peer].is_sick)
+      if (const std::optional<double> value = figure(replicas_[peer])) figures.push_back(*value);
+  if (figures.empty()) return std::nullopt;
+  std::ranges::sort(figures);
+  return figures[(figures.size() - 1) / 2];
+}
+
+std::optional<double> ReplicaHealth::PaceOfPeers(size_t replica) const {
+  return OfPeers(replica, [](const ReplicaRecord& peer) { return PaceOf(peer.replies); });
+}
+
+// The first replies of a run are the short ones, so the peers' open requests count too.
+std::optional<Duration> ReplicaHealth::OverdueAge(TimePoint now, size_t replica) const {
+  const auto longest = OfPeers(replica, [&](const ReplicaRecord& peer) -> std::optional<double> {
+    if (peer.replies.size() < kRepliesForPace) return std::nullopt;
+    Duration most = std::ranges::max(peer.replies, {}, &TimedReply::took).took;
+    for (const auto& [request, began] : peer.open) most = std::max(most, now - began);
+    return SecondsIn(most);
+  });
+  if (!longest) return std::nullopt;
+  return std::max(kLeastOverdueAge, std::chrono::duration_cast<Duration>(
+                                        FractionalSeconds(kOverdueFactor * *longest)));
+}
+
+std::string_view ReplicaHealth::WhySick(TimePoint now, size_t replica, double slowness) const {
+  const ReplicaRecord& own = replicas_[replica];
+  const auto has_replied_since = [&](TimePoint time) {
+    return std::ranges::any_of(replicas_, [&](const ReplicaRecord& peer) {
+      return &peer != &own && !peer.is_sick && peer.last_reply > time;
+    });
+  };
+  if (!has_replied_since(TimePoint())) return "";
+  if (own.blamed_requests >= kMostBlamedRequests) return "it fails requests that others serve";
+  if (own.unanswered_polls >= kMostUnansweredPolls && has_replied_since(own.first_unanswered_poll))
+    return "it does not answer";
+  if (slowness >= kSickFactor) return "its replies are over four times as slow as the others'";
+  if (const auto age = OverdueAge(now, replica)) {
+    const auto overdue =
+        std::ranges::count_if(own.open, [&](const auto& one) { return now - one.second > *age; });
+    if (overdue >= kLeastOverdueRequests && 2 * overdue >= std::ssize(own.open))
+      return "its requests take far longer than any of the others'";
+  }
+  return "";
+}
+
+std::vector<ReplicaHealth::Finding> ReplicaHealth::Review(TimePoint now) {
+  std::vector<Finding> found;
+  for (size_t replica = 0; replica < replicas_.size(); ++replica) {
+    ReplicaRecord& own = replicas_[replica];
+    if (own.is_sick) continue;
+    const auto pace = PaceOf(own.replies), usual = PaceOfPeers(replica);
+    const bool is_measured = pace && usual && own.replies.back().took >= kLeastSlowReply;
+    const double slowness = is_measured ? *pace / *usual : 1;
+    own.is_slow = slowness >= kSlowFactor;
+    const std::string_view why = WhySick(now, replica, slowness);
+    if (why.empty()) continue;
+    const bool relapses = own.recovered && now - *own.recovered < kLongestHold;
+    own.hold = relapses ? std::min(2 * own.hold, kLongestHold) : kProbeInterval;
+    own.is_sick = true;
+    own.probe_due = now + own.hold;
+    found.push_back({replica, why});
+  }
+  return found;
+}
+
+std::optional<size_t> ReplicaHealth::StartProbe(TimePoint now) {
+  for (size_t replica = 0; replica < replicas_.size(); ++replica) {
+    ReplicaRecord& own = replicas_[replica];
+    if (!own.is_sick || own.probe_began || now < own.probe_due) continue;
+    own.probe_began = now;
+    return replica;
+  }
+  return std::nullopt;
+}
+
+bool ReplicaHealth::IsProbeOverdue(TimePoint now, size_t replica) const {
+  const auto began = replicas_.at(replica).probe_began;
+  const auto age = OverdueAge(now, replica);
+  return began && age && now - *began > *age;
+}
+
+bool ReplicaHealth::ProbeEnded(TimePoint now, size_t replica,
+                               const std::optional<TimedReply>& reply) {
+  ReplicaRecord& own = replicas_.at(replica);
+  own.probe_began.reset();
+  own.probe_due = now + kProbeInterval;
+  if (!reply) return false;
+  if (const auto usual = PaceOfPeers(replica); usual && reply->took >= kLeastSlowReply)
+    if (DecodingSeconds(*reply) >
+        kSlowFactor * *usual * static_cast<double>(std::max<int64_t>(reply->tokens, 1)))
+      return false;
+  own = {.open = std::move(own.open), .last_reply = now, .hold = own.hold, .recovered = now};
+  return true;
+}
+
+}  // namespace warpsmith

@@ -1,0 +1,91 @@
+// Tells which of a model's replicas are slow or sick, from one worker's requests. Pure.
+//
+// Every rule compares a replica with its peers. A request that fails everywhere, a long task or an
+// overloaded cluster therefore condemns none, and the last replica is never sick.
+//
+//   Evidence                                                                  State
+//   Its last replies took twice as long per token as its peers'.              slow
+//   They took four times as long.                                             sick
+//   Half of its open requests are far older than any request of its peers.    sick
+//   It has not replied since three requests failed that a peer then served.   sick
+//   It has answered neither a request nor four polls, while a peer replied.   sick
+//
+// A sick replica gets only probes, and is well again once it answers one at its peers' pace.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "common/base/clock.h"
+
+namespace warpsmith {
+
+struct FailedTry {
+  size_t replica = 0;
+  TimePoint began{};
+};
+
+struct TimedReply {
+  Duration took{};
+  int64_t tokens = 0;
+  double decoding_share = 1;  // The request spent the rest of its time in the server's queue.
+};
+
+class ReplicaHealth {
+ public:
+  struct Finding {
+    size_t replica = 0;
+    std::string_view why;
+  };
+
+  explicit ReplicaHealth(size_t replicas) : replicas_(replicas) {}
+
+  void Started(TimePoint now, size_t replica, uint64_t request);
+  void Ended(size_t replica, uint64_t request);
+  // `failed` lists the request's earlier tries.
+  void Replied(TimePoint now, size_t replica, const TimedReply& reply,
+               std::span<const FailedTry> failed);
+  void Polled(TimePoint now, size_t replica, bool answered);
+
+  // Applies the rules, and returns the replicas that have just become sick.
+  [[nodiscard]] std::vector<Finding> Review(TimePoint now);
+  [[nodiscard]] bool is_sick(size_t replica) const { return replicas_.at(replica).is_sick; }
+  [[nodiscard]] bool is_slow(size_t replica) const { return replicas_.at(replica).is_slow; }
+
+  // Returns a sick replica that is due for a probe, which then counts as started.
+  [[nodiscard]] std::optional<size_t> StartProbe(TimePoint now);
+  [[nodiscard]] bool IsProbeOverdue(TimePoint now, size_t replica) const;
+  // Returns whether the replica is well again.
+  bool ProbeEnded(TimePoint now, size_t replica, const std::optional<TimedReply>& reply);
+
+ private:
+  struct ReplicaRecord {
+    std::map<uint64_t, TimePoint> open;
+    std::deque<TimedReply> replies;  // The newest is last.
+    TimePoint last_reply{};
+    int blamed_requests = 0;
+    int unanswered_polls = 0;
+    TimePoint first_unanswered_poll{};
+    bool is_slow = false, is_sick = false;
+    Duration hold{};  // The first probe waits this long. It doubles with each relapse.
+    TimePoint probe_due{};
+    std::optional<TimePoint> probe_began, recovered;
+  };
+
+  // Returns the lower median of a figure over the other replicas that are not sick and have it.
+  template <typename Figure>
+  [[nodiscard]] std::optional<double> OfPeers(size_t replica, const Figure& figure) const;
+  [[nodiscard]] std::optional<double> PaceOfPeers(size_t replica) const;
+  [[nodiscard]] std::optional<Duration> OverdueAge(TimePoint now, size_t replica) const;
+  [[nodiscard]] std::string_view WhySick(TimePoint now, size_t replica, double slowness) const;
+
+  std::vector<ReplicaRecord> replicas_;
+};
+
+}  // namespace warpsmith
