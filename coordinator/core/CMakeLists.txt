@@ -17,5 +17,5 @@ warpsmith_test(coordinator_core_test
        dispatch_test.cc finalists_test.cc fleet_health_test.cc improvements_test.cc jobs_test.cc language_model_runs_test.cc leaderboard_test.cc learner_test.cc leases_test.cc ledger_test.cc runs_test.cc
        placement_test.cc puct_test.cc required_parts_test.cc round_comparisons_test.cc safeguards_test.cc shares_test.cc submission_room_test.cc submissions_test.cc task_mixture_test.cc task_pack_cache_test.cc task_sampler_test.cc task_shelf_test.cc
        task_rests_test.cc tenant_scope_test.cc training_notifier_test.cc unusable_items_test.cc validation_rounds_test.cc overlapping_rounds_test.cc version_line_test.cc workers_test.cc
-       bottleneck_test.cc budget_steps_test.cc change_detector_test.cc run_monitor_test.cc throughput_meter_test.cc throughput_monitor_test.cc
+       bottleneck_test.cc budget_steps_test.cc change_detector_test.cc run_monitor_test.cc server_shares_test.cc stall_clock_test.cc throughput_meter_test.cc throughput_monitor_test.cc
   DEPS coordinator_core wire)

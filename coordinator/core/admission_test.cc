@@ -149,7 +149,21 @@ TEST_F(AdmissionTest, RunsThatShareAModelDivideItsServers) {
   ServersHold(8);
   Pass(seconds(2));
   ServersHold(32);
-  EXPECT_EQ(Started(), 64U);
+  EXPECT_EQ(Started(), 32U);
+}
+
+TEST_F(AdmissionTest, AHigherPriorityGetsTheServers) {
+  Begin(1024);
+  RunSpec urgent = AdaptiveSpec(64);
+  urgent.claim.priority = Priority::kHigh;
+  const RunId other = Submit(urgent, "urgent");
+  LearnerSays("lena", Weights(other, kFirst));
+  Says(kAnna, WeightsInUse{other, kFirst});
+  ServersHold(8);
+  Pass(seconds(2));
+  ServersHold(128);
+  Pass(seconds(2));
+  EXPECT_GE(core->runs().at(other).awaiting_reply(), 120);
 }
 
 }  // namespace

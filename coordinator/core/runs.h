@@ -21,6 +21,7 @@
 #include "coordinator/core/ledger.h"
 #include "coordinator/core/record.h"
 #include "coordinator/core/shares.h"
+#include "coordinator/core/stall_clock.h"
 #include "coordinator/core/task_mixture.h"
 #include "coordinator/core/task_shelf.h"
 #include "coordinator/core/unusable_items.h"
@@ -222,6 +223,7 @@ class TrainingRun {
   VersionLine line;
   Finals finals;
   ValidationRounds validation;
+  StallClock stall;
   bool is_being_deleted = false;    // No further change may be stored.
   bool start_runs_checked = false;  // The store has found no held-out task in them (start_runs.h).
 

@@ -1,37 +1,114 @@
 #include "coordinator/core/server_shares.h"
 
 #include <algorithm>
+#include <cmath>
 #include <map>
-#include <string>
+#include <numeric>
 #include <utility>
+#include <vector>
 
 namespace warpsmith {
 namespace {
 
-// Runs that share a model may together ask for this multiple of its room, so that the servers stay
-// full while some of them wait for their trainer.
-constexpr int64_t kOversubscription = 2;
 // A faulty worker must not fill the memory with names.
 constexpr size_t kMaxReportedModels = 1024;
 
+struct WeightedDemand {
+  double weight = 1;
+  double demand = 0;
+};
+
+// Returns the weighted max-min fair shares of `room`.
+std::vector<double> FairShares(double room, const std::vector<WeightedDemand>& demands) {
+  std::vector<size_t> order(demands.size());
+  std::iota(order.begin(), order.end(), size_t{0});
+  std::ranges::sort(order, {}, [&](size_t i) { return demands[i].demand / demands[i].weight; });
+  double weights = 0;
+  for (const WeightedDemand& one : demands) weights += one.weight;
+  std::vector<double> shares(demands.size());
+  for (const size_t i : order) {
+    shares[i] = std::min(demands[i].demand, room * demands[i].weight / weights);
+    room -= shares[i];
+    weights -= demands[i].weight;
+  }
+  return shares;
+}
+
+// Divides `room` among tenants and then among their runs, and adds to `given`. Only the claims
+// that `takes_part` count. Returns the unused room.
+double DivideAmongTenants(double room, std::span<const ServerClaim> claims, const auto& takes_part,
+                          std::vector<double>& given) {
+  std::map<std::string_view, std::vector<size_t>> runs_of;
+  for (size_t i = 0; i < claims.size(); ++i)
+    if (takes_part(claims[i])) runs_of[claims[i].tenant].push_back(i);
+  std::vector<WeightedDemand> tenants;
+  for (const auto& [name, runs] : runs_of) {
+    WeightedDemand& tenant = tenants.emplace_back(claims[runs.front()].tenant_weight, 0);
+    for (const size_t i : runs) tenant.demand += claims[i].demand - given[i];
+  }
+  const std::vector<double> of_tenants = FairShares(room, tenants);
+  auto of_tenant = of_tenants.begin();
+  for (const auto& [name, runs] : runs_of) {
+    std::vector<WeightedDemand> own;
+    for (const size_t i : runs) own.push_back({claims[i].weight, claims[i].demand - given[i]});
+    const std::vector<double> shares = FairShares(*of_tenant, own);
+    for (size_t place = 0; place < runs.size(); ++place) given[runs[place]] += shares[place];
+    room -= *of_tenant++;
+  }
+  return std::max(room, 0.0);
+}
+
+ServerClaim ServerClaimOf(const ClusterState& state, const TrainingRun& run) {
+  const std::string tenant = TenantOf(run.claim());
+  const Quota quota = state.shares.QuotaOf(tenant);
+  const bool wants_more =
+      run.limit() == AdmissionLimit::kServersFull && !run.paused() && !run.admitted_all();
+  return {.rank = state.shares.TurnRankOf(run.claim()),
+          .tenant = tenant,
+          .tenant_weight = std::max<double>(quota.weight, 1),
+          .weight = std::max<double>(run.claim().weight, 1),
+          .demand = wants_more ? INFINITY : static_cast<double>(run.awaiting_reply())};
+}
+
 }  // namespace
+
+double RoomOfClaim(double room, std::span<const ServerClaim> claims, size_t own) {
+  std::vector<ServerClaim> asking(claims.begin(), claims.end());
+  asking[own].demand = INFINITY;
+  std::vector<double> given(claims.size());
+  const double even = room / Shares::kEvenTurn;
+  room += DivideAmongTenants(
+              even, asking, [](const ServerClaim&) { return true; }, given) -
+          even;
+  for (size_t rank = 0; rank <= claims[own].rank; ++rank)
+    room = DivideAmongTenants(
+        room, asking, [&](const ServerClaim& claim) { return claim.rank == rank; }, given);
+  return given[own];
+}
 
 void ShareServers(ClusterState& state) {
   if (state.server_loads.empty()) return;
   int64_t evaluations = 0;
   for (const auto& [id, worker] : state.workers.all())
     if (!worker.leaving) evaluations += static_cast<int64_t>(worker.credits(Credit::kCommon));
-  std::map<std::string, int64_t> sampling;
-  for (const auto& [id, run] : state.live)
-    if (run->trained_model() && !run->paused() && run->awaiting_reply() > 0)
-      ++sampling[*run->trained_model()];
+  // Many runs may wait, but only a few sample, and only those take room from others.
+  std::map<std::string, std::vector<ServerClaim>> claims;
+  std::map<RunId, size_t> places;
+  for (const auto& [id, run] : state.live) {
+    if (!run->trained_model() || run->awaiting_reply() <= 0) continue;
+    std::vector<ServerClaim>& of_model = claims[*run->trained_model()];
+    places[id] = of_model.size();
+    of_model.push_back(ServerClaimOf(state, *run));
+  }
   for (const auto& [id, run] : state.live) {
     if (!run->trained_model()) continue;
     const auto load = state.server_loads.find(*run->trained_model());
     if (load == state.server_loads.end()) continue;
-    const int64_t runs = std::max(sampling[load->first], kOversubscription);
-    if (run->SetRoom({kOversubscription * load->second.room / runs, evaluations}))
-      state.jobs.Touch(id);
+    std::vector<ServerClaim> of_model = claims[load->first];
+    const auto [place, is_idle] = places.try_emplace(id, of_model.size());
+    if (is_idle) of_model.push_back(ServerClaimOf(state, *run));
+    const double requests = RoomOfClaim(load->second.room, of_model, place->second);
+    if (run->SetRoom({std::llround(requests), evaluations})) state.jobs.Touch(id);
   }
 }
 

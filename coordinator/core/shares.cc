@@ -121,6 +121,11 @@ Quota Shares::QuotaOf(const std::string& tenant) const {
   return found == tenants_.end() ? Quota{} : found->second.quota;
 }
 
+size_t Shares::TurnRankOf(const Claim& claim) const {
+  const std::string tenant = TenantOf(claim);
+  return RankOf(PriorityOf(claim)) + (LeasedOf(tenant) >= QuotaOf(tenant).minimum ? kClasses : 0);
+}
+
 int64_t Shares::LeasedOf(const std::string& tenant) const {
   const auto found = tenants_.find(tenant);
   return found == tenants_.end() ? 0 : found->second.leased;

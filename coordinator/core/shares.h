@@ -66,6 +66,8 @@ class Shares {
   [[nodiscard]] Priority PriorityOf(const Claim& claim) const {
     return CappedPriority(claim.priority, QuotaOf(TenantOf(claim)));
   }
+  // Returns the claim's place in the order of guarantees and classes. The first is 0.
+  [[nodiscard]] size_t TurnRankOf(const Claim& claim) const;
   int64_t LeasedOf(const std::string& tenant) const;
   bool AtCap(const std::string& tenant) const { return LeasedOf(tenant) >= QuotaOf(tenant).cap; }
   // Whether its cap lets it use urgent credits.

@@ -50,6 +50,16 @@ Wait UnlessWorkersStart(Wait wait, const CoordinatorSettings& settings,
   return wait;
 }
 
+Wait StallOf(const TrainingRun& run, Duration stalled) {
+  const bool on_servers = run.awaiting_reply() >= run.evaluating();
+  return {WaitReason::kSilent,
+          "has stalled for " + Seconds(stalled) + ", while " +
+              (on_servers ? std::to_string(run.awaiting_reply()) + " episodes wait for a reply"
+                          : std::to_string(run.evaluating()) + " episodes wait for a verdict"),
+          on_servers ? "check the model's servers and pullers with `warpsmith doctor --models`"
+                     : "check the workers with `warpsmith status`"};
+}
+
 // What a list asks for.
 std::string DeviceOf(const Job& job) {
   const EvaluationPlan& plan = *job.evaluation();
@@ -304,7 +314,9 @@ std::vector<Wait> WaitReasons::WaitsOf(TimePoint now, const TrainingRun& run) co
       run.limit() != AdmissionLimit::kNone)
     waits.push_back(
         {WaitReason::kStaleness, "waits for the learner to consume the accepted trajectories", ""});
-  if (!waits.empty() || (!queued && !next)) return waits;
+  if (!waits.empty()) return waits;
+  if (const auto stalled = run.stall.Stalled(now)) waits.push_back(StallOf(run, *stalled));
+  if (!queued && !next) return waits;
   const std::set<JobId>& ready = state_.jobs.ReadyOf(run.id());
   // A round's next group needs the same device model as its queued episodes.
   const bool by_job = !ready.empty() && (!next || IsValidationGroup(next->group));
