@@ -73,7 +73,11 @@ void BlameTf32(WrongOutput& wrong) {
 }  // namespace
 
 bool EvaluationSequence::Attempt::resized() const {
-  return judged_task != order.task || variation == Variation::kOwnWidths;
+  return judged_task != order.task || is_second_try();
+}
+
+bool EvaluationSequence::Attempt::is_second_try() const {
+  return variation == Variation::kOwnWidths || variation == Variation::kSmallerCase;
 }
 
 bool EvaluationSequence::Attempt::times_holdout() const {
@@ -264,7 +268,7 @@ auto EvaluationSequence::On(BaselinesBuilt /*built*/) -> Effect {
                    .holdout = order.holdout,
                    .extra = order.extra,
                    .only_case = order.only_case,
-                   .is_second_try = attempt_.variation == Variation::kOwnWidths,
+                   .is_second_try = attempt_.is_second_try(),
                    .library_steps = !attempt_.record.ops.empty() || prepared.recorded.library_steps,
                    .recorded = std::move(prepared.recorded.cases),
                    .recorder = std::move(prepared.recorder)};
@@ -323,7 +327,8 @@ auto EvaluationSequence::EndAttempt(Outcome outcome) -> Effect {
         verdict_ = std::move(attempt_);
       break;
     }
-    case Variation::kOwnWidths: WeighOwnWidths(); return TryWithoutTf32();
+    case Variation::kOwnWidths: WeighOwnWidths(); return TrySmallerCase();
+    case Variation::kSmallerCase: WeighOwnWidths(); return TryWithoutTf32();
     case Variation::kWithoutTf32:
       if (IsCorrect(record.outcome)) BlameTf32(std::get<WrongOutput>(verdict_.record.outcome));
       break;
@@ -340,17 +345,33 @@ auto EvaluationSequence::TryOwnWidths() -> Effect {
                                 verdict_.order.only_case == 0
                             ? CaseLikeOwnSizes(listed, first.failed_on->judged_case.dims)
                             : std::nullopt;
-  if (!like_own) return TryWithoutTf32();
+  return like_own ? TryCase(*like_own, Variation::kOwnWidths) : TryWithoutTf32();
+}
+
+// The second try's case suits a kernel whose work is linear in its tensors. It can be too large for
+// one with many idle threads, or with a loop over a whole row in each thread.
+auto EvaluationSequence::TrySmallerCase() -> Effect {
+  const Evaluation& second = verdict_.record;
+  const Task& task = *verdict_.order.task;
+  const auto* rejected = std::get_if<Rejected>(&second.outcome);
+  const bool is_too_large = verdict_.is_second_try() && rejected != nullptr &&
+                            rejected->kind == RejectionKind::kNeedsGpu && second.failed_on &&
+                            second.failed_on->judged_case == task.host_cases.front();
+  const auto smaller = is_too_large ? SmallerCaseLikeOwnSizes(task) : std::nullopt;
+  return smaller ? TryCase(*smaller, Variation::kSmallerCase) : TryWithoutTf32();
+}
+
+auto EvaluationSequence::TryCase(const Case& train, Variation variation) -> Effect {
+  const Task& listed = *verdict_.order.task;
   auto task = std::make_shared<Task>(listed);
   std::erase_if(task->host_cases, [&](const Case& one) {
-    return one.role != CaseRole::kEdge || !IsOwnCase(listed, one.dims) ||
-           one.dims == like_own->dims;
+    return one.role != CaseRole::kEdge || !IsOwnCase(listed, one.dims) || one.dims == train.dims;
   });
-  task->host_cases.insert(task->host_cases.begin(), *like_own);
+  task->host_cases.insert(task->host_cases.begin(), train);
   EvaluationOrder order = verdict_.order;
   order.task = std::move(task);
   order.failed_on.reset();
-  return BeginAttempt(std::move(order), Variation::kOwnWidths);
+  return BeginAttempt(std::move(order), variation);
 }
 
 void EvaluationSequence::WeighOwnWidths() {

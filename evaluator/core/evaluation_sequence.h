@@ -46,7 +46,7 @@ class EvaluationSequence {
   [[nodiscard]] Effect On(DeviceReplied replied);
 
  private:
-  enum class Variation { kNone, kDirect, kOwnWidths, kWithoutTf32 };
+  enum class Variation { kNone, kDirect, kOwnWidths, kSmallerCase, kWithoutTf32 };
 
   struct Attempt {
     EvaluationOrder order;  // Its candidate is empty.
@@ -62,6 +62,7 @@ class EvaluationSequence {
     bool forbidden_tf32 = false;  // A Triton kernel uses TF32, and the task does not allow it.
 
     [[nodiscard]] bool resized() const;
+    [[nodiscard]] bool is_second_try() const;
     [[nodiscard]] bool times_holdout() const;
   };
 
@@ -71,6 +72,8 @@ class EvaluationSequence {
   Effect Judge();
   Effect EndAttempt(Outcome outcome);
   Effect TryOwnWidths();
+  Effect TrySmallerCase();
+  Effect TryCase(const Case& train, Variation variation);
   void WeighOwnWidths();
   Effect TryWithoutTf32();
 

@@ -164,7 +164,7 @@ TEST_F(EvaluationSequenceTest, TheVerdictAtTheOwnWidthsReplacesAFailureAtOthers)
               AllOf(StartsWith(Describe(fault)), HasSubstr("own (batch=4096, width=16)"),
                     HasSubstr("failed at batch=3, width=7 with wrong_output")));
   const Outcome limit = UnsupportedOnHost("clusters");
-  EXPECT_THAT(Verdict({WrongOutput{}, limit}), StartsWith(Describe(limit)));
+  EXPECT_THAT(Verdict({WrongOutput{}, limit, limit}), StartsWith(Describe(limit)));
 }
 
 TEST_F(EvaluationSequenceTest, RefusingTheOwnWidthsDoesNotEscapeTheFirstVerdict) {
@@ -191,7 +191,12 @@ TEST_F(EvaluationSequenceTest, BlamesTf32OnlyIfFullPrecisionIsCorrect) {
 TEST_F(EvaluationSequenceTest, NamesTheLimitOfASlowKernelInEitherAttempt) {
   const auto is_limit = StartsWith("rejected: unsupported on the host device");
   EXPECT_THAT(Verdict({Timeout{.slow = true}}), is_limit);
-  EXPECT_THAT(Verdict({WrongOutput{}, Timeout{.slow = true}}), is_limit);
+  EXPECT_THAT(Verdict({WrongOutput{}, Timeout{.slow = true}, Timeout{.slow = true}}), is_limit);
+}
+
+TEST_F(EvaluationSequenceTest, ASecondTryThatIsTooSlowIsRepeatedOnASmallerCase) {
+  EXPECT_THAT(Verdict({WrongOutput{}, Timeout{.slow = true}, Correct{}}), StartsWith("correct"));
+  EXPECT_LT(judged.task->host_cases.front().dims.at("batch"), 4096);
 }
 
 TEST_F(EvaluationSequenceTest, TheRecordKeepsOnlyThePickedConfiguration) {

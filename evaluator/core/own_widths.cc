@@ -142,4 +142,17 @@ std::optional<Case> CaseLikeOwnSizes(const Task& task, const Dims& failed) {
   return Case{CaseRole::kTrain, std::move(dims)};
 }
 
+std::optional<Case> SmallerCaseLikeOwnSizes(const Task& task) {
+  constexpr double kShare = 1.0 / 64;
+  const Dims& larger = task.host_cases.front().dims;
+  const CaseLoad load = LoadOf(task, larger);
+  Dims widths = larger;
+  std::erase_if(widths, [names = ConstructorDims(task)](const auto& dim) {
+    return !names.contains(dim.first);
+  });
+  Dims dims = ReducedSizes(task, {widths, {load.elements * kShare, load.operations * kShare}});
+  if (LoadOf(task, dims).elements >= load.elements) return std::nullopt;
+  return Case{CaseRole::kTrain, std::move(dims)};
+}
+
 }  // namespace warpsmith

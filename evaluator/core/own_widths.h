@@ -23,4 +23,8 @@ constexpr uint64_t kMaxResizedCaseBytes = 16 << 20;  // One core verifies this m
 // returns nothing if a failure at the dims `failed` counts already.
 [[nodiscard]] std::optional<Case> CaseLikeOwnSizes(const Task& task, const Dims& failed);
 
+// Takes a task whose first host case comes from that function. Returns a case with the same widths
+// and far fewer elements, if there is one.
+[[nodiscard]] std::optional<Case> SmallerCaseLikeOwnSizes(const Task& task);
+
 }  // namespace warpsmith
