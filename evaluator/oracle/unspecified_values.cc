@@ -1,7 +1,5 @@
 #include "evaluator/oracle/unspecified_values.h"
 
-#include <ATen/core/ivalue.h>
-
 #include <optional>
 #include <string>
 

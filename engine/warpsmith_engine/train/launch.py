@@ -91,11 +91,12 @@ def _run_all_nodes(options: argparse.Namespace, arguments: list[str]) -> int:
 
     # A TCPStore listens on all interfaces unless it is given a socket.
     local = socket.create_server((store_relay.LOOPBACK, 0))
+    host, store_port = local.getsockname()
     # torchrun's own store is multi-tenant, so it shares this server while `store` is alive.
     store = TCPStore(
-        *local.getsockname(), is_master=True, multi_tenant=True, master_listen_fd=local.detach()
+        host, store_port, is_master=True, multi_tenant=True, master_listen_fd=local.detach()
     )
-    store_relay.admit(listener, store.port, secret)
+    store_relay.admit(listener, store_port, secret)
     return run_node(options, hosts.Node(0, port), arguments, watchers, store.port)
 
 

@@ -153,7 +153,9 @@ class DefinitionFiles:
         for name, value in _scalars(workload).items():
             is_real = "float" in self.record["inputs"].get(name, {}).get("dtype", "")
             number = float(value) if is_real else value
-            codes[name] = f'float("{number}")' if is_real and not math.isfinite(number) else repr(number)
+            codes[name] = (
+                f'float("{number}")' if is_real and not math.isfinite(number) else repr(number)
+            )
         return codes
 
     def cases(self, count: int) -> list[dict[str, int]]:
