@@ -17,8 +17,8 @@ struct PackServer {
   std::map<std::string, TaskPack> packs;
   size_t requests = 0;
   size_t uploaded = 0;
-  RunSpec accepted;  // It lacks the digest.
-  std::string digest;
+  RunSpec accepted;  // It lacks the digests.
+  std::string digest, tasks_digest;
 
   Result<ClientReply> Answer(const ClientRequest& request) {
     ++requests;
@@ -45,6 +45,7 @@ struct PackServer {
     }
     ASSIGN_OR_RETURN(accepted, UnpackRun(spec, named));
     digest = std::exchange(accepted.digest, "");
+    tasks_digest = std::exchange(accepted.tasks_digest, "");
     return RunAccepted{RunId(7)};
   }
 
@@ -87,6 +88,21 @@ TEST(RunUpload, TheDigestCoversTheSettingsAndEveryTask) {
     edited.suites[0].tasks.back().reference = "x";
     EXPECT_EQ(digest_of(spec), digest_of(spec));
     EXPECT_NE(digest_of(longer), digest_of(spec));
+    EXPECT_NE(digest_of(edited), digest_of(spec));
+  }
+}
+
+TEST(RunUpload, TheTasksDigestChangesWithATaskAndNotWithTheSeed) {
+  const auto digest_of = [](const RunSpec& spec) {
+    PackServer server;
+    EXPECT_TRUE(server.Submit(spec));
+    return server.tasks_digest;
+  };
+  for (const RunSpec& spec : {RunOfManyTasks(8), RunOfManyTasks(100, 10'000)}) {
+    RunSpec reseeded = spec, edited = spec;
+    ++reseeded.seed;
+    edited.suites[0].tasks.back().reference = "x";
+    EXPECT_EQ(digest_of(reseeded), digest_of(spec));
     EXPECT_NE(digest_of(edited), digest_of(spec));
   }
 }
