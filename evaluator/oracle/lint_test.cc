@@ -43,7 +43,7 @@ Task RowTask(const std::string& body) {
 }
 
 TEST(Lint, RefusesAnOutputThatPyTorchLeavesUnspecified) {
-  EXPECT_THAT(Problems(RowTask("torch.topk(x, 2, 1, True, False)[0][:, 0]")),
+  EXPECT_THAT(Problems(RowTask("torch.topk(x, 2, 1, True, False)[0][:, 0].contiguous()")),
               HasSubstr("pass sorted=True"));
   EXPECT_EQ(Problems(RowTask("torch.topk(x, min(2, x.size(1)), 1, True, False)[0].sum(1)")), "");
   Task padded = RowTask("y");
