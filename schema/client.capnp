@@ -292,6 +292,8 @@ enum WaitReason {
   weightsHeld @16;  # a model's server has failed to take new weights
   previousStage @17;  # of its recipe has not completed
   modelLoading @18;  # Its learner is present, and loads the model.
+  stalled @19;  # Its episodes have long had no reply and no verdict.
+  sickReplica @20;  # The other replicas of its model do that one's work.
 }
 
 struct Wait {

@@ -142,6 +142,11 @@ struct WeightsRefused {
   why @2 :Text;
 }
 
+struct SickReplica {
+  index @0 :UInt32;  # This is its place in the model's `url`.
+  why @1 :Text;
+}
+
 struct ServerLoad {
   # A worker's view of the servers of one trained model. The figures are sums over all replicas, and
   # include the requests of other workers.
@@ -152,6 +157,7 @@ struct ServerLoad {
   running @4 :UInt32;
   waiting @5 :UInt32;  # These are queued in a server or in this worker.
   capped @6 :Bool;  # The model's `concurrency` sets `room`, and the servers could take more.
+  sick @7 :List(SickReplica);  # The worker sends these only probes.
 }
 
 struct UnrecordedSpending {

@@ -67,6 +67,8 @@ constexpr MetricDescription kAll[] = {
      "Reply tokens that a training run samples per second."},
     {"warpsmith_run_alarm_since_step", kGauge,
      "Step at which the change behind a run's active alarm began."},
+    {"warpsmith_run_sick_replica", kGauge,
+     "1 for each replica of a run's model that hangs, fails or is far slower than the others."},
     {"warpsmith_run_last_step_ratio", kGauge,
      "Shares of the turns or groups of a run's last step."},
     {"warpsmith_run_busy_ratio", kGauge, "Busy share of each role of a training run."},

@@ -152,6 +152,18 @@ TEST_F(AdmissionTest, RunsThatShareAModelDivideItsServers) {
   EXPECT_EQ(Started(), 32U);
 }
 
+TEST_F(AdmissionTest, TheStatusNamesASickReplicaUntilItReturns) {
+  Begin(1024);
+  const auto problem_with = [&](std::vector<SickReplica> sick) {
+    Says(kAnna, ServerLoad{.model = "coder", .room = 8, .sick = std::move(sick)});
+    Pass(seconds(2));
+    return std::get<RunStatus>(Ask(GetRun{run_})).problem;
+  };
+  EXPECT_THAT(problem_with({{2, "it hangs"}}),
+              testing::HasSubstr("replica 2 of its model, because it hangs"));
+  EXPECT_EQ(problem_with({}), "");
+}
+
 TEST_F(AdmissionTest, AHigherPriorityGetsTheServers) {
   Begin(1024);
   RunSpec urgent = AdaptiveSpec(64);

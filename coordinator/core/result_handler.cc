@@ -106,7 +106,7 @@ std::optional<AckSteps> ResultHandler::Take(TimePoint now, Worker& worker, Steps
                                 items.example);
     if (TrainingRun& run = state_.runs.at(plan.id.run); run.CountSetAside(plan, steps))
       outbox_.Put(run.Change());
-    state_.runs.at(plan.id.run).stall.Progress(now);
+    if (std::ranges::any_of(steps, IsProgress)) state_.runs.at(plan.id.run).stall.Progress(now);
     if (!validates) state_.throughput.CountTokens(plan.id.run, steps);
     const size_t bytes = WeightOf(steps);
     StepsAccepted accepted{job->id, plan.id, plan.task, before, std::move(steps)};

@@ -28,6 +28,7 @@
 #include "coordinator/core/validation_rounds.h"
 #include "coordinator/core/version_line.h"
 #include "schema/client.h"
+#include "schema/worker.h"
 
 namespace warpsmith {
 
@@ -224,7 +225,8 @@ class TrainingRun {
   Finals finals;
   ValidationRounds validation;
   StallClock stall;
-  bool is_being_deleted = false;    // No further change may be stored.
+  std::vector<SickReplica> sick_replicas;  // A worker has last reported these of its model.
+  bool is_being_deleted = false;           // No further change may be stored.
   bool start_runs_checked = false;  // The store has found no held-out task in them (start_runs.h).
 
  private:

@@ -11,7 +11,7 @@ namespace warpsmith {
 namespace {
 
 // A faulty worker must not fill the memory with names.
-constexpr size_t kMaxReportedModels = 1024;
+constexpr size_t kMaxReportedModels = 1024, kMaxSickReplicas = 32, kMaxSicknessBytes = 200;
 
 struct WeightedDemand {
   double weight = 1;
@@ -104,6 +104,7 @@ void ShareServers(ClusterState& state) {
     if (!run->trained_model()) continue;
     const auto load = state.server_loads.find(*run->trained_model());
     if (load == state.server_loads.end()) continue;
+    run->sick_replicas = load->second.sick;
     std::vector<ServerClaim> of_model = claims[load->first];
     const auto [place, is_idle] = places.try_emplace(id, of_model.size());
     if (is_idle) of_model.push_back(ServerClaimOf(state, *run));
@@ -115,7 +116,10 @@ void ShareServers(ClusterState& state) {
 void RecordServerLoad(ClusterState& state, const ServerLoad& load) {
   const bool is_new = !state.server_loads.contains(load.model);
   if (is_new && state.server_loads.size() >= kMaxReportedModels) return;
-  const uint32_t before = std::exchange(state.server_loads[load.model], load).room;
+  ServerLoad& kept = state.server_loads[load.model];
+  const uint32_t before = std::exchange(kept, load).room;
+  kept.sick.resize(std::min(kept.sick.size(), kMaxSickReplicas));
+  for (SickReplica& one : kept.sick) one.why.resize(std::min(one.why.size(), kMaxSicknessBytes));
   if (is_new || before != load.room) ShareServers(state);
 }
 

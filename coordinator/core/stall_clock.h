@@ -7,10 +7,21 @@
 #include <algorithm>
 #include <chrono>
 #include <optional>
+#include <variant>
 
 #include "common/base/clock.h"
+#include "common/model/outcomes/outcome.h"
+#include "schema/trajectory.h"
 
 namespace warpsmith {
+
+// A reply that timed out, and its masked turn, are steps too.
+[[nodiscard]] inline bool IsProgress(const Step& step) {
+  if (const auto* reply = std::get_if<Generation>(&step))
+    return reply->stop != GenerationStop::kInterrupted;
+  const auto* judged = std::get_if<Judged>(&step);
+  return judged == nullptr || IsRewarded(judged->evaluation.outcome);
+}
 
 class StallClock {
  public:

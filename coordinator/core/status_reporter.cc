@@ -1,5 +1,6 @@
 #include "coordinator/core/status_reporter.h"
 
+#include <algorithm>
 #include <set>
 
 #include "coordinator/core/tenant_views.h"
@@ -25,6 +26,9 @@ RunStatus StatusReporter::StatusOf(TimePoint now, const TrainingRun& run) const 
   if (!run.live()) return status;
   status.claim.priority = state_.shares.PriorityOf(status.claim);
   status.waits = waits_.WaitsOf(now, run);
+  // The rates and the advice of the last steps no longer hold.
+  if (std::ranges::count(status.waits, WaitReason::kStalled, &Wait::reason) > 0)
+    status.throughput.reset();
   if (std::string why = ProblemOf(status.waits, status.jobs_leased > 0); !why.empty())
     status.problem = std::move(why);
   return status;

@@ -52,7 +52,7 @@ Wait UnlessWorkersStart(Wait wait, const CoordinatorSettings& settings,
 
 Wait StallOf(const TrainingRun& run, Duration stalled) {
   const bool on_servers = run.awaiting_reply() >= run.evaluating();
-  return {WaitReason::kSilent,
+  return {WaitReason::kStalled,
           "has stalled for " + Seconds(stalled) + ", while " +
               (on_servers ? std::to_string(run.awaiting_reply()) + " episodes wait for a reply"
                           : std::to_string(run.evaluating()) + " episodes wait for a verdict"),
@@ -316,6 +316,11 @@ std::vector<Wait> WaitReasons::WaitsOf(TimePoint now, const TrainingRun& run) co
         {WaitReason::kStaleness, "waits for the learner to consume the accepted trajectories", ""});
   if (!waits.empty()) return waits;
   if (const auto stalled = run.stall.Stalled(now)) waits.push_back(StallOf(run, *stalled));
+  for (const auto& [index, why] : run.sick_replicas)
+    waits.push_back(
+        {WaitReason::kSickReplica,
+         "runs without replica " + std::to_string(index) + " of its model, because " + why,
+         "check that server; it returns once it answers in time"});
   if (!queued && !next) return waits;
   const std::set<JobId>& ready = state_.jobs.ReadyOf(run.id());
   // A round's next group needs the same device model as its queued episodes.
@@ -382,7 +387,8 @@ int64_t WaitReasons::Demand(TimePoint now, DeviceKind kind) const {
     return std::ranges::all_of(waits, [](const Wait& wait) {
       return wait.reason == WaitReason::kWorker || wait.reason == WaitReason::kDevice ||
              wait.reason == WaitReason::kSilent || wait.reason == WaitReason::kBusy ||
-             wait.reason == WaitReason::kWeights || wait.reason == WaitReason::kBackOff;
+             wait.reason == WaitReason::kWeights || wait.reason == WaitReason::kBackOff ||
+             wait.reason == WaitReason::kSickReplica;
     });
   };
   int64_t jobs = 0;

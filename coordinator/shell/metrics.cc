@@ -65,6 +65,9 @@ void TellRuns(const Coordinator& core, MetricSheet& sheet) {
     if (!run.learns()) continue;
     if (status.throughput) AddRunThroughput(name, *status.throughput, sheet);
     AddRunRollouts(name, status, sheet);
+    for (const SickReplica& sick : run.sick_replicas)
+      sheet.Add("warpsmith_run_sick_replica", 1,
+                {{"run", name}, {"replica", std::to_string(sick.index)}});
     uint64_t oldest = status.version.step;
     for (const auto& [worker_id, worker] : core.workers().all())
       if (const auto used = worker.in_use.find(id); used != worker.in_use.end())

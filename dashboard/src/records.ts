@@ -1290,7 +1290,7 @@ export interface Violation {
 }
 
 export interface Wait {
-  reason: "store" | "paused" | "quota" | "cap" | "worker" | "learner" | "redis" | "device" | "refused" | "silent" | "staleness" | "weights" | "back_off" | "busy" | "last_batch" | "finals" | "weights_held" | "previous_stage" | "model_loading";
+  reason: "store" | "paused" | "quota" | "cap" | "worker" | "learner" | "redis" | "device" | "refused" | "silent" | "staleness" | "weights" | "back_off" | "busy" | "last_batch" | "finals" | "weights_held" | "previous_stage" | "model_loading" | "stalled" | "sick_replica";
   why: string;
   remedy: string;
 }

@@ -325,7 +325,7 @@ std::optional<ServerLoad> ModelClient::LoadOf(const ModelServer& server) {
   const std::lock_guard lock(mutex_);
   const auto router = routers_.find(&server);
   if (router == routers_.end()) return std::nullopt;
-  return router->second.pool().Load(static_cast<size_t>(std::ranges::count_if(
+  return router->second.Load(static_cast<size_t>(std::ranges::count_if(
       unsent_, [&](const auto& unsent) { return unsent.second->server == &server; })));
 }
 

@@ -161,6 +161,13 @@ tests:
     promql_expr_test:
       - {expr: 'count(ALERTS{alertname="WarpsmithRunHeld",alertstate="firing"})', eval_time: 30m}
       - {expr: 'count(ALERTS{alertname="WarpsmithRunHeld",alertstate="firing"})', eval_time: 58m, exp_samples: [{labels: '{}', value: 1}]}
+  - name: WarpsmithReplicaSick
+    interval: 1m
+    input_series:
+      - {series: 'warpsmith_run_sick_replica{run="1",replica="2"}', values: _x10 1x10}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="WarpsmithReplicaSick",alertstate="firing"})', eval_time: 12m}
+      - {expr: 'count(ALERTS{alertname="WarpsmithReplicaSick",alertstate="firing"})', eval_time: 18m, exp_samples: [{labels: '{}', value: 1}]}
   - name: WarpsmithModelServerDown
     interval: 1m
     input_series:

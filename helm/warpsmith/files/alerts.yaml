@@ -315,6 +315,16 @@ groups:
         annotations:
           summary: Workers keep handing episodes back, usually because no model server has the run's weights.
 
+      # A [replica](docs/models.md#model-list) has hung, failed or been far slower than the others for five minutes. They
+      # take its episodes. `warpsmith status RUN` gives the reason. Check that server and its GPUs. The workers use it again
+      # once it answers in time.
+      - alert: WarpsmithReplicaSick
+        expr: warpsmith_run_sick_replica > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Run {{ $labels.run }} does without replica {{ $labels.replica }} of its model.
+
       # A model server of the [Helm chart](docs/deploy.md#training-on-kubernetes) has not answered for 15 minutes. The other
       # replicas take its episodes, and the run is held if none is left. Read `kubectl logs POD -c warpsmith-server`,
       # with `--previous` after a restart. A first download of a large model can take this long. After the server

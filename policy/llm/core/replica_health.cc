@@ -73,7 +73,7 @@ template <typename Figure>
 std::optional<double> ReplicaHealth::OfPeers(size_t replica, const Figure& figure) const {
   std::vector<double> figures;
   for (size_t peer = 0; peer < replicas_.size(); ++peer)
-    if (peer != replica && !replicas_[peer].is_sick)
+    if (peer != replica && !replicas_[peer].is_sick())
       if (const std::optional<double> value = figure(replicas_[peer])) figures.push_back(*value);
   if (figures.empty()) return std::nullopt;
   std::ranges::sort(figures);
@@ -101,7 +101,7 @@ std::string_view ReplicaHealth::WhySick(TimePoint now, size_t replica, double sl
   const ReplicaRecord& own = replicas_[replica];
   const auto has_replied_since = [&](TimePoint time) {
     return std::ranges::any_of(replicas_, [&](const ReplicaRecord& peer) {
-      return &peer != &own && !peer.is_sick && peer.last_reply > time;
+      return &peer != &own && !peer.is_sick() && peer.last_reply > time;
     });
   };
   if (!has_replied_since(TimePoint())) return "";
@@ -122,7 +122,7 @@ std::vector<ReplicaHealth::Finding> ReplicaHealth::Review(TimePoint now) {
   std::vector<Finding> found;
   for (size_t replica = 0; replica < replicas_.size(); ++replica) {
     ReplicaRecord& own = replicas_[replica];
-    if (own.is_sick) continue;
+    if (own.is_sick()) continue;
     const auto pace = PaceOf(own.replies), usual = PaceOfPeers(replica);
     const bool is_measured = pace && usual && own.replies.back().took >= kLeastSlowReply;
     const double slowness = is_measured ? *pace / *usual : 1;
@@ -131,7 +131,7 @@ std::vector<ReplicaHealth::Finding> ReplicaHealth::Review(TimePoint now) {
     if (why.empty()) continue;
     const bool relapses = own.recovered && now - *own.recovered < kLongestHold;
     own.hold = relapses ? std::min(2 * own.hold, kLongestHold) : kProbeInterval;
-    own.is_sick = true;
+    own.sickness = why;
     own.probe_due = now + own.hold;
     found.push_back({replica, why});
   }
@@ -141,7 +141,7 @@ std::vector<ReplicaHealth::Finding> ReplicaHealth::Review(TimePoint now) {
 std::optional<size_t> ReplicaHealth::StartProbe(TimePoint now) {
   for (size_t replica = 0; replica < replicas_.size(); ++replica) {
     ReplicaRecord& own = replicas_[replica];
-    if (!own.is_sick || own.probe_began || now < own.probe_due) continue;
+    if (!own.is_sick() || own.probe_began || now < own.probe_due) continue;
     own.probe_began = now;
     return replica;
   }

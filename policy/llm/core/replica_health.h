@@ -55,7 +55,11 @@ class ReplicaHealth {
 
   // Applies the rules, and returns the replicas that have just become sick.
   [[nodiscard]] std::vector<Finding> Review(TimePoint now);
-  [[nodiscard]] bool is_sick(size_t replica) const { return replicas_.at(replica).is_sick; }
+  // Returns "" for a replica that is not sick.
+  [[nodiscard]] std::string_view sickness(size_t replica) const {
+    return replicas_.at(replica).sickness;
+  }
+  [[nodiscard]] bool is_sick(size_t replica) const { return replicas_.at(replica).is_sick(); }
   [[nodiscard]] bool is_slow(size_t replica) const { return replicas_.at(replica).is_slow; }
 
   // Returns a sick replica that is due for a probe, which then counts as started.
@@ -72,10 +76,13 @@ class ReplicaHealth {
     int blamed_requests = 0;
     int unanswered_polls = 0;
     TimePoint first_unanswered_poll{};
-    bool is_slow = false, is_sick = false;
+    bool is_slow = false;
+    std::string_view sickness;
     Duration hold{};  // The first probe waits this long. It doubles with each relapse.
     TimePoint probe_due{};
     std::optional<TimePoint> probe_began, recovered;
+
+    [[nodiscard]] bool is_sick() const { return !sickness.empty(); }
   };
 
   // Returns the lower median of a figure over the other replicas that are not sick and have it.

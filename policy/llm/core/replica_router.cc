@@ -87,6 +87,14 @@ bool ReplicaRouter::CanFailOver(TimePoint now, const RoutedRequest& request, siz
   return StandingOf(now, request, ForLookup(now, request)) < StandingOf(now, request, from);
 }
 
+ServerLoad ReplicaRouter::Load(size_t held) const {
+  ServerLoad load = pool_.Load(held);
+  for (uint32_t replica = 0; replica < unavailable_until_.size(); ++replica)
+    if (health_.is_sick(replica))
+      load.sick.push_back({replica, std::string(health_.sickness(replica))});
+  return load;
+}
+
 bool ReplicaRouter::ShouldMove(TimePoint now, const RoutedRequest& request, size_t from) const {
   return health_.is_sick(from) &&
          StandingOf(now, request, ForLookup(now, request)) < Standing::kSick;

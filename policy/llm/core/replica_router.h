@@ -57,6 +57,9 @@ class ReplicaRouter {
   // Returns whether a running try should be abandoned, to start again on another replica.
   [[nodiscard]] bool ShouldMove(TimePoint now, const RoutedRequest& request, size_t from) const;
 
+  // Returns the pool's load with the sick replicas.
+  [[nodiscard]] ServerLoad Load(size_t held) const;
+
   [[nodiscard]] ReplicaPool& pool() { return pool_; }
   [[nodiscard]] ReplicaHealth& health() { return health_; }
 

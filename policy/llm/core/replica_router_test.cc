@@ -133,7 +133,8 @@ TEST(ReplicaRouter, ASickReplicaCostsItsShareAndReturnsByItself) {
       const double healthy = fleet.Run(kPhase);
       fleet.replicas[1] = sick;
       EXPECT_GT(fleet.Run(kPhase), 0.85 * 0.75 * healthy);
-      EXPECT_TRUE(fleet.router.health().is_sick(1));
+      EXPECT_THAT(fleet.router.Load(0).sick,
+                  testing::ElementsAre(testing::Field(&SickReplica::index, 1U)));
       fleet.replicas[1] = {};
       EXPECT_GT(fleet.Run(kPhase), 0.85 * healthy);
       EXPECT_FALSE(fleet.router.health().is_sick(1));
