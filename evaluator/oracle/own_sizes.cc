@@ -335,9 +335,12 @@ class OwnSizeVerifier {
     }
     if (std::ranges::count(passed_, OwnSizes(task_)) > 0) return std::nullopt;
     const GridsByKernel own = GridsOf(own_plans_, std::get<ResolvedPlan>(resolved));
-    for (const auto& [kernel, grid] : own)
-      if (Ending ending = VerifyKernel(kernel, grid)) return ending;
-    for (const CappedAxis& capped : CappedAxes(own))
+    const std::vector<CappedAxis> capped_axes = CappedAxes(own);
+    for (const auto& [kernel, grid] : own) {
+      const bool is_capped = std::ranges::count(capped_axes, kernel, &CappedAxis::kernel) > 0;
+      if (Ending ending = VerifyKernel(kernel, grid, is_capped)) return ending;
+    }
+    for (const CappedAxis& capped : capped_axes)
       if (!LoopsOverItsGrid(capped))
         if (Ending ending = VerifyBeyondCap(capped, own.at(capped.kernel))) return ending;
     return std::nullopt;
@@ -350,12 +353,14 @@ class OwnSizeVerifier {
   }
 
   // A kernel must have run, and with about as much work per block as at the own sizes. A block that
-  // covers several axes, such as an image, may lack a loop that no thin case needs.
-  Ending VerifyKernel(const std::string& kernel, const Grid& own) {
+  // covers several axes, such as an image, may lack a loop that no thin case needs. A capped grid
+  // has its own checks of that loop.
+  Ending VerifyKernel(const std::string& kernel, const Grid& own, bool is_capped) {
     const double wanted =
         std::min(kBeyondAnyTile, LoadOf(task_, OwnSizes(task_)).elements / BlocksOf(own)) * 2 / 3;
     const auto has_the_work = [&](const Dims& dims) {
-      return ElementsPerBlock(kernel, dims) >= wanted;
+      const double elements = ElementsPerBlock(kernel, dims);
+      return is_capped ? elements > 0 : elements >= wanted;
     };
     if (std::any_of(passed_.rbegin(), passed_.rend(), has_the_work) ||
         std::ranges::any_of(sampled_, has_the_work))
