@@ -2,14 +2,18 @@
 
 #include <algorithm>
 #include <chrono>
+#include <ranges>
 
 namespace warpsmith {
 namespace {
 
 using FractionalSeconds = std::chrono::duration<double>;
 
-// A full replica decodes a sequence about half as fast as an empty one.
-constexpr double kSlowFactor = 2, kSickFactor = 4;
+// A full replica decodes a sequence about half as fast as an empty one, such as a probed one.
+constexpr double kSlowFactor = 2, kSickFactor = 4, kProbeFactor = 1.1;
+// The long replies of a slower replica hold back every batch, which costs more than this share of
+// the cluster's speed (the scenario `slow-3-lora` of benchmarks/throughput).
+constexpr double kSickFactorAmongMany = 2.5, kDispensableShare = 0.125;
 constexpr size_t kRepliesForPace = 16, kRepliesKept = 128;
 constexpr double kOverdueFactor = 2.5;
 constexpr std::ptrdiff_t kLeastOverdueRequests = 4;
@@ -26,15 +30,18 @@ double DecodingSeconds(const TimedReply& reply) {
   return SecondsIn(reply.took) * reply.decoding_share;
 }
 
-// Returns the seconds per token of the last replies.
-std::optional<double> PaceOf(const std::deque<TimedReply>& replies) {
+// Returns the seconds per token of the last replies, if enough of them ended after `since`.
+std::optional<double> PaceOf(const std::deque<TimedReply>& replies, TimePoint since = {}) {
   if (replies.size() < kRepliesForPace) return std::nullopt;
   double seconds = 0, tokens = 0;
-  for (size_t i = replies.size() - kRepliesForPace; i < replies.size(); ++i) {
-    seconds += DecodingSeconds(replies[i]);
-    tokens += static_cast<double>(std::max<int64_t>(replies[i].tokens, 1));
+  size_t count = 0;
+  for (const TimedReply& reply : std::views::reverse(replies)) {
+    if (count == kRepliesForPace || reply.ended < since) break;
+    ++count;
+    seconds += DecodingSeconds(reply);
+    tokens += static_cast<double>(std::max<int64_t>(reply.tokens, 1));
   }
-  return seconds / tokens;
+  return count >= kRepliesForPace / 2 ? std::optional(seconds / tokens) : std::nullopt;
 }
 
 }  // namespace
@@ -52,7 +59,7 @@ void ReplicaHealth::Replied(TimePoint now, size_t replica, const TimedReply& rep
   ReplicaRecord& own = replicas_.at(replica);
   own.last_reply = now;
   own.blamed_requests = own.unanswered_polls = 0;
-  own.replies.push_back(reply);
+  own.replies.emplace_back(reply).ended = now;
   if (own.replies.size() > kRepliesKept) own.replies.pop_front();
   for (size_t index = 0; index < replicas_.size(); ++index) {
     ReplicaRecord& other = replicas_[index];
@@ -80,8 +87,8 @@ std::optional<double> ReplicaHealth::OfPeers(size_t replica, const Figure& figur
   return figures[(figures.size() - 1) / 2];
 }
 
-std::optional<double> ReplicaHealth::PaceOfPeers(size_t replica) const {
-  return OfPeers(replica, [](const ReplicaRecord& peer) { return PaceOf(peer.replies); });
+std::optional<double> ReplicaHealth::PaceOfPeers(size_t replica, TimePoint since) const {
+  return OfPeers(replica, [&](const ReplicaRecord& peer) { return PaceOf(peer.replies, since); });
 }
 
 // The first replies of a run are the short ones, so the peers' open requests count too.
@@ -108,7 +115,12 @@ std::string_view ReplicaHealth::WhySick(TimePoint now, size_t replica, double sl
   if (own.blamed_requests >= kMostBlamedRequests) return "it fails requests that others serve";
   if (own.unanswered_polls >= kMostUnansweredPolls && has_replied_since(own.first_unanswered_poll))
     return "it does not answer";
-  if (slowness >= kSickFactor) return "its replies are over four times as slow as the others'";
+  const auto working =
+      static_cast<double>(std::ranges::count(replicas_, false, &ReplicaRecord::is_sick));
+  const double share_of_speed = 1 / (1 + ((working - 1) * slowness));
+  if (slowness >= kSickFactor ||
+      (slowness >= kSickFactorAmongMany && share_of_speed <= kDispensableShare))
+    return "its replies are far slower than the others'";
   if (const auto age = OverdueAge(now, replica)) {
     const auto overdue =
         std::ranges::count_if(own.open, [&](const auto& one) { return now - one.second > *age; });
@@ -123,7 +135,11 @@ std::vector<ReplicaHealth::Finding> ReplicaHealth::Review(TimePoint now) {
   for (size_t replica = 0; replica < replicas_.size(); ++replica) {
     ReplicaRecord& own = replicas_[replica];
     if (own.is_sick()) continue;
-    const auto pace = PaceOf(own.replies), usual = PaceOfPeers(replica);
+    // The whole cluster's pace can change, so the peers' replies must be from the same time.
+    const auto pace = PaceOf(own.replies);
+    const auto usual =
+        pace ? PaceOfPeers(replica, own.replies[own.replies.size() - kRepliesForPace / 2].ended)
+             : std::nullopt;
     const bool is_measured = pace && usual && own.replies.back().took >= kLeastSlowReply;
     const double slowness = is_measured ? *pace / *usual : 1;
     own.is_slow = slowness >= kSlowFactor;
@@ -162,7 +178,7 @@ bool ReplicaHealth::ProbeEnded(TimePoint now, size_t replica,
   if (!reply) return false;
   if (const auto usual = PaceOfPeers(replica); usual && reply->took >= kLeastSlowReply)
     if (DecodingSeconds(*reply) >
-        kSlowFactor * *usual * static_cast<double>(std::max<int64_t>(reply->tokens, 1)))
+        kProbeFactor * *usual * static_cast<double>(std::max<int64_t>(reply->tokens, 1)))
       return false;
   own = {.open = std::move(own.open), .last_reply = now, .hold = own.hold, .recovered = now};
   return true;

@@ -5,7 +5,7 @@
 //
 //   Evidence                                                                  State
 //   Its last replies took twice as long per token as its peers'.              slow
-//   They took four times as long.                                             sick
+//   They took four times as long, or 2.5 times with three or more peers.      sick
 //   Half of its open requests are far older than any request of its peers.    sick
 //   It has not replied since three requests failed that a peer then served.   sick
 //   It has answered neither a request nor four polls, while a peer replied.   sick
@@ -35,6 +35,7 @@ struct TimedReply {
   Duration took{};
   int64_t tokens = 0;
   double decoding_share = 1;  // The request spent the rest of its time in the server's queue.
+  TimePoint ended{};
 };
 
 class ReplicaHealth {
@@ -88,7 +89,8 @@ class ReplicaHealth {
   // Returns the lower median of a figure over the other replicas that are not sick and have it.
   template <typename Figure>
   [[nodiscard]] std::optional<double> OfPeers(size_t replica, const Figure& figure) const;
-  [[nodiscard]] std::optional<double> PaceOfPeers(size_t replica) const;
+  // Only replies that ended after `since` count.
+  [[nodiscard]] std::optional<double> PaceOfPeers(size_t replica, TimePoint since = {}) const;
   [[nodiscard]] std::optional<Duration> OverdueAge(TimePoint now, size_t replica) const;
   [[nodiscard]] std::string_view WhySick(TimePoint now, size_t replica, double slowness) const;
 

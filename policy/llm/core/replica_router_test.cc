@@ -127,7 +127,7 @@ TEST(ReplicaRouter, LongRepliesAndRequestsThatFailEverywhereCondemnNoReplica) {
 TEST(ReplicaRouter, ASickReplicaCostsItsShareAndReturnsByItself) {
   for (uint64_t seed = 0; seed < kFleetSeeds; ++seed)
     for (const RoutedFleet::Replica sick :
-         {RoutedFleet::Replica{.speed = 0.1}, {.speed = 0}, {.fails = true}}) {
+         {RoutedFleet::Replica{.speed = 0.1}, {.speed = 0.3}, {.speed = 0}, {.fails = true}}) {
       SCOPED_TRACE(testing::Message() << seed << " " << sick.speed << " " << sick.fails);
       RoutedFleet fleet(seed);
       const double healthy = fleet.Run(kPhase);
