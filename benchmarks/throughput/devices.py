@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from evaluators import EvaluatorRecord
 from model_server import ModelServer, Usage
 from scenarios import Scenario
+from sickness import schedule_sickness
 from virtual_clock import Action, VirtualClock
 from workload import Episode, Workload
 
@@ -38,6 +39,9 @@ class Devices:
             ModelServer(self.hardware, scenario.job, self.clock)
             for _ in range(self.hardware.replicas)
         ]
+        schedule_sickness(scenario, self.servers, self.clock, seed)
+        # The servers keep this share of their capacity after the warm-up.
+        self.working_share = 1 - (1 - scenario.sickness.share_left) / self.hardware.replicas
         self.episodes: list[Episode] = []
         self.steps: list[Step] = []
         self.evaluators = EvaluatorRecord()

@@ -122,7 +122,9 @@ async def _rates(
     (cluster.directory.parent / "status.txt").write_text(report, encoding="utf-8")
     status: dict[str, Any] = json.loads(await command("status", "1", "--json"))
     await command("cancel", "1")  # The worker would otherwise wait for its episodes.
-    return Measurement(summarize(devices, pacer.timing, status["trajectories_stale"]), status)
+    masked = status["infrastructure_evaluations"] / max(status["judged_evaluations"], 1)
+    result = summarize(devices, pacer.timing, status["trajectories_stale"], masked)
+    return Measurement(result, status)
 
 
 async def _completion(
@@ -201,6 +203,8 @@ async def _measure(
             return await observe(command, cluster, pacer, devices)
         finally:
             # The programs stop only when their open calls to the stand-ins have ended.
+            for modelled in devices.servers:
+                modelled.set_silent(False)
             stopping = asyncio.create_task(asyncio.to_thread(stack.close))
             while not stopping.done() or server.server_state.tasks:
                 devices.clock.advance(60)

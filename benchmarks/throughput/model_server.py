@@ -46,6 +46,9 @@ class ModelServer:
         self.version = 0  # A change takes effect on `resume`.
         self.pause_mode: str | None = None
         self.preemptions = 0
+        self.fails = self.is_silent = False
+        self._slowdown = 1.0
+        self._on_audible: list[Action] = []
         self._waiting: deque[Request] = deque()
         # `_position` counts decode steps. Each running request has the position of its first token.
         self._running: dict[Request, float] = {}
@@ -126,8 +129,29 @@ class ModelServer:
         self._prefill_left_s = 0
         self._schedule()
 
+    def slow_down(self, factor: float) -> None:
+        self._catch_up()
+        self._slowdown = factor
+        self._schedule()
+
+    def fail(self) -> None:
+        self.fails = True
+        self.abort(lambda _: True)
+
+    def set_silent(self, is_silent: bool) -> None:
+        """A silent server freezes, and afterwards continues where it was."""
+        self._catch_up()
+        self.is_silent = is_silent
+        self._schedule()
+        while self._on_audible and not is_silent:
+            self._on_audible.pop()()
+
+    def when_audible(self, action: Action) -> None:
+        self._on_audible.append(action)
+
     def _step_s(self) -> float:
-        return self._hardware.empty_step_s + self.running * self._hardware.sequence_step_s
+        hardware = self._hardware
+        return self._slowdown * (hardware.empty_step_s + self.running * hardware.sequence_step_s)
 
     def _catch_up(self) -> None:
         """Accounts for the time since the last call, during which the batch has not changed."""
@@ -137,7 +161,7 @@ class ModelServer:
         hardware, usage = self._hardware, self._usage
         if self.pause_mode:
             usage.paused_s += passed
-        if self.pause_mode == "keep" or not self._running:
+        if self.pause_mode == "keep" or self.is_silent or not self._running:
             return
         prefill_s = min(passed, self._prefill_left_s)
         self._prefill_left_s -= prefill_s
@@ -155,6 +179,8 @@ class ModelServer:
     def _schedule(self) -> None:
         """Starts the requests that fit, and plans the next change of the batch."""
         self._plan_number += 1
+        if self.is_silent:
+            return
         if not self.pause_mode:
             self._admit()
         if self.pause_mode == "keep" or not self._running:
@@ -217,7 +243,8 @@ class ModelServer:
         if self._running_prompts[prompt]:
             shared = self._job.task_tokens
         cached = max(shared, self._cache.take(conversation))
-        self._prefill_left_s += max(0, context - cached) / self._hardware.prefill_tokens_per_s
+        prefill_s = max(0, context - cached) / self._hardware.prefill_tokens_per_s
+        self._prefill_left_s += self._slowdown * prefill_s
         self._running_prompts[prompt] += 1
         self._kv_used += context
         self._cache.shrink_to(self._hardware.kv_tokens - self._kv_used)

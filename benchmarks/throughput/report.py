@@ -21,6 +21,7 @@ _COLUMNS = {
     "Max age": "{max_age}",
     "Slowest quarter": "{slowest_quarter:.1%}",
     "Discarded": "{discarded:.1%}",
+    "Masked": "{masked:.1%}",
     "Trained twice": "{trained_twice}",
 }
 

@@ -47,6 +47,8 @@ class Result:
     untrained_age: int  # This is the age of the oldest episode that no step has taken.
     discarded: float  # This is a share of the episodes that were trained or discarded.
     trained_twice: int
+    masked: float  # This is a share of the judged turns.
+    starved_tasks: int  # These tasks were trained during the warm-up, and never afterwards.
     preemptions: int
     preparations_per_group: float
     preparations_per_held_out_task: float
@@ -129,6 +131,8 @@ def _after_warm_up(devices: Devices, timing: Timing) -> _Window:
         if start.time_s < reply.end_s <= end.time_s
     ]
     done = least_seconds(hardware, replies, sum(len(one.episodes) for one in (first, *steps[:-1])))
+    for seconds in (needed, done):
+        seconds["servers"] /= devices.working_share
     # Steps come in bursts, so the slope of a fitted line is steadier than a total over the window.
     totals = list(itertools.accumulate((len(step.episodes) for step in steps), initial=0))
     times = [step.start.time_s for step in (first, *steps)]
@@ -171,7 +175,9 @@ def _mean(counts: Sequence[int]) -> float:
     return statistics.fmean(counts) if counts else 0
 
 
-def summarize(devices: Devices, timing: Timing, discarded_episodes: int) -> Result:
+def summarize(
+    devices: Devices, timing: Timing, discarded_episodes: int, masked: float = 0
+) -> Result:
     """With `timing.last_step`, the clock must stand at the end of that step."""
     hardware, workload, record = devices.hardware, devices.workload, devices.evaluators
     window = (_from_submission if timing.last_step else _after_warm_up)(devices, timing)
@@ -207,6 +213,8 @@ def summarize(devices: Devices, timing: Timing, discarded_episodes: int) -> Resu
         untrained_age=max(_untrained_ages(devices).values(), default=0),
         discarded=discarded_episodes / (discarded_episodes + len(trained)),
         trained_twice=len(every_training) - len(trained),
+        masked=masked,
+        starved_tasks=len({one.task for one in trained} - {one.task for one in episodes}),
         preemptions=sum(server.preemptions for server in devices.servers),
         preparations_per_group=preparations * workload.job.group / len(trained),
         preparations_per_held_out_task=_mean(

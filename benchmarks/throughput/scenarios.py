@@ -79,6 +79,22 @@ class Timing:
 
 
 @dataclass(frozen=True)
+class Sickness:
+    """One replica, which the seed chooses, falls sick at the end of the warm-up."""
+
+    # A `silent` replica accepts connections and answers nothing. A `failing` one answers each
+    # completion with status 500. A `flapping` one is silent in every other period.
+    kind: str = "none"
+    slowdown: float = 10  # A `slow` replica takes so many times as long.
+    period_s: float = 1800
+
+    @property
+    def share_left(self) -> float:
+        """Returns the share of its capacity that the replica keeps."""
+        return {"none": 1, "slow": 1 / self.slowdown, "flapping": 0.5}.get(self.kind, 0)
+
+
+@dataclass(frozen=True)
 class Target:
     """The range of one field of a `Result`, or of a figure that report.py derives."""
 
@@ -109,6 +125,7 @@ _STEADY = (
     *_LOSES_NOTHING,
 )
 _OTHER_CLUSTER = (Target("of_bound", 0.85), *_LOSES_NOTHING)
+_SICK = (*_OTHER_CLUSTER, Target("masked", most=0.005), Target("starved_tasks", most=0), _UNBIASED)
 
 
 @dataclass(frozen=True)
@@ -118,6 +135,7 @@ class Scenario:
     hardware: Hardware = Hardware()
     job: Job = Job()
     timing: Timing = Timing()
+    sickness: Sickness = Sickness()
     # These are further settings of the real programs, by the file that receives them.
     settings: dict[str, dict[str, Any]] = field(default_factory=dict)
 
@@ -133,6 +151,10 @@ class Scenario:
                     raise ValueError(f"{name} must be {limit}")
         rules = {
             "tuning must be lora or full": job.tuning in ("lora", "full"),
+            "sickness.kind must be none, slow, silent, failing or flapping": self.sickness.kind
+            in ("none", "slow", "silent", "failing", "flapping"),
+            "slowdown must be at least 1": self.sickness.slowdown >= 1,
+            "period_s must be positive": self.sickness.period_s > 0,
             "batch must be a multiple of group": job.batch % job.group == 0,
             "p99_tokens must be at least median_tokens": job.p99_tokens >= job.median_tokens,
             "task_variance must be at most 1": job.task_variance <= 1,
@@ -177,7 +199,7 @@ def setting(text: str) -> tuple[str, Any]:
 def with_settings(scenario: Scenario, values: Mapping[str, Any]) -> Scenario:
     """Changes fields such as `hardware.slots`, and settings such as `run.algorithm.staleness`."""
     parts: dict[str, Any] = {
-        name: getattr(scenario, name) for name in ("hardware", "job", "timing")
+        name: getattr(scenario, name) for name in ("hardware", "job", "timing", "sickness")
     }
     settings = {name: dict(scenario.settings.get(name, {})) for name in _SETTING_FILES}
     for path, value in values.items():
@@ -279,4 +301,23 @@ SCENARIOS = {
         Job(tuning="full", tasks=16, group=4, batch=16, validation_tasks=8),
         Timing(hours=2.5, warm_up_hours=0.7, tick_s=10),
     ),
+}
+
+_SICKNESSES = {
+    "slow-3": ("three times as slow", Sickness("slow", 3)),
+    "slow-10": ("ten times as slow", Sickness("slow", 10)),
+    "silent": ("silent", Sickness("silent")),
+    "failing": ("failing", Sickness("failing")),
+    "flapping": ("silent in every other half hour", Sickness("flapping")),
+}
+SCENARIOS |= {
+    f"{name}-{tuning}": Scenario(
+        f"One machine, tuning {tuning}, one of four replicas {about}",
+        _SICK,
+        job=Job(tuning=tuning),
+        timing=Timing(speed=200),  # The workers' probes and limits follow the real clock.
+        sickness=sickness,
+    )
+    for tuning in ("lora", "full")
+    for name, (about, sickness) in _SICKNESSES.items()
 }

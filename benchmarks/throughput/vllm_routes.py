@@ -5,7 +5,7 @@ import json
 import math
 import random
 import re
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import Any
 
@@ -31,6 +31,7 @@ constexpr int kVector = {vector};
 constexpr int kItems = {items};
 __global__ void k(const float* x, float* y, int n) {{ int episode_{episode} = {turn}; }}
 """
+_Handler = Callable[[HttpRequest], Awaitable[Response]]
 
 
 def _error(status: int, message: str) -> Response:
@@ -51,7 +52,7 @@ class VllmRoutes:
         self._adapters: set[str] = set()
         self._served = "default"
         self._names: dict[int, str] = {0: self._served}
-        posts: dict[str, Callable[..., Any]] = {
+        posts: dict[str, _Handler] = {
             "/v1/chat/completions": self._complete,
             "/v1/load_lora_adapter": self._load_adapter,
             "/v1/unload_lora_adapter": self._unload_adapter,
@@ -66,9 +67,27 @@ class VllmRoutes:
             "/weight_info": self._weight_info,
         }
         self.router = Router(
-            [Route(path, handler, methods=["POST"]) for path, handler in posts.items()]
-            + [Route(path, handler) for path, handler in gets.items()]
+            [Route(path, self._audible(one), methods=["POST"]) for path, one in posts.items()]
+            + [Route(path, self._audible(one)) for path, one in gets.items()]
         )
+
+    def _audible(self, handler: _Handler) -> _Handler:
+        """Holds a silent server's requests, and drops those whose client leaves."""
+
+        async def handle(http: HttpRequest) -> Response:
+            if not self._server.is_silent:
+                return await handler(http)
+            await http.body()
+            audible = asyncio.Event()
+            self._server.when_audible(audible.set)
+            left = asyncio.ensure_future(http.receive())
+            waits = [left, asyncio.ensure_future(audible.wait())]
+            done, pending = await asyncio.wait(waits, return_when=asyncio.FIRST_COMPLETED)
+            for one in pending:
+                one.cancel()
+            return Response() if left in done else await handler(http)
+
+        return handle
 
     async def _metrics(self, _: HttpRequest) -> Response:
         server, labels = self._server, f'engine="0",model_name="{BASE_MODEL}"'
@@ -131,6 +150,8 @@ class VllmRoutes:
             return _error(404, f"The model `{model}` does not exist.")
         if self._server.rejects_requests:
             return _error(503, "Generation is paused. Please retry after it resumes.")
+        if self._server.fails:
+            return _error(500, "Internal server error")
         episode_number, episode = self._episode_of(text)
         reply = self._devices.workload.next_reply(episode)
         delivered = asyncio.Event()
@@ -151,6 +172,8 @@ class VllmRoutes:
             await delivered.wait()
         finally:
             watcher.cancel()
+        if self._server.fails:
+            return _error(500, "Internal server error")
         return JSONResponse(self._completion(body, request, episode_number))
 
     def _episode_of(self, request_text: bytes) -> tuple[int, Episode]:
