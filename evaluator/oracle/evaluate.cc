@@ -237,7 +237,8 @@ Outcome Judge::Run(const EvaluateRequest& request, PartTimes& parts, EvaluateRep
       NeedsOwnSizes(bench) && bench.trial && bench.trial->arrangement.empty() &&
       std::ranges::count(request.task.host_cases, bench.trial->judged_case) > 0)
     if (const auto needed = SizesThatItNeeds(bench, own_plans, bench.trial->judged_case.dims))
-      outcome = RefusedSizes("its result is right only with the problem's " + SizesText(*needed));
+      outcome =
+          RefusedSizes("it passes a smaller case only with the problem's " + SizesText(*needed));
   if (std::ranges::count(stages, Stage::kLoad, &StageTime::stage) > 0)
     BlameLargeTemps(runner_.loaded_buffers(), outcome);
   reply.verified = bench.verified;
