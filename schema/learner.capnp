@@ -162,12 +162,18 @@ struct RolloutSignals {
   entropy @3 :GroupMoments;  # the negative log-probability of a sampled token, in nats
 }
 
+struct GroupRollouts {
+  task @0 :Text $Record.type("TaskId");
+  signals @1 :RolloutSignals;  # These hold only this group.
+}
+
 struct StepRollouts {
   # The episodes that a step trained on or dropped. Stale ones belong to older weights, and are left out.
   all @0 :RolloutSlice;
   bySuite @1 :List(RolloutSlice);  # This list and the next are empty if they would only repeat `all`.
   byTurn @2 :List(RolloutSlice);
   signals @3 :RolloutSignals;
+  byGroup @4 :List(GroupRollouts);  # Only the coordinator's alarms read this, so it is not stored.
 }
 
 struct RecentStep {

@@ -24,9 +24,14 @@ void RefuseLearner(Outbox& outbox, const std::string& peer, const std::string& w
 }
 
 // Gives a step to the run's monitor, and logs the alarms that it raises. Returns whether the step
-// was new.
-bool WatchStep(Outbox& outbox, TrainingRun& run, uint64_t step, const StepRollouts& rollouts) {
-  if (!MonitorStep(step, rollouts, run.monitor())) return false;
+// was new. It takes the step's groups out of `rollouts`.
+bool WatchStep(Outbox& outbox, TrainingRun& run, uint64_t step, StepRollouts& rollouts) {
+  const std::vector<GroupRollouts> groups = std::exchange(rollouts.by_group, {});
+  const std::vector<SignalSpan>& spans = run.monitor().spans;
+  if (!spans.empty() && step <= spans.back().last_step) return false;
+  const RolloutSignals signals =
+      groups.empty() ? rollouts.signals : run.task_levels.Standardize(groups);
+  if (!MonitorStep(step, rollouts, signals, run.monitor())) return false;
   for (const RunAlarm& alarm : run.monitor().alarms)
     if (alarm.raised_step == step)
       outbox.Warn("run_alarm", {{"run", std::to_string(run.id().value())},
@@ -125,7 +130,7 @@ void LearnerHandler::On(TimePoint now, LearnerSaid& event) {
       if (message.version > live->second->line.newest()) return;
       live->second->ledger.Take(message.watermark);
       live->second->RecordSignals(message.signals);
-      for (const auto& [step, rollouts] : message.unsaved)
+      for (auto& [step, rollouts] : message.unsaved)
         if (step <= message.version.step && WatchStep(outbox_, *live->second, step, rollouts))
           outbox_.Put(live->second->Change());
       state_.jobs.Touch(message.run);

@@ -141,11 +141,12 @@ std::optional<RunAlarm> RaiseAlarm(const AlarmRule& rule, std::span<const Signal
 
 }  // namespace
 
-bool MonitorStep(uint64_t step, const StepRollouts& rollouts, RunMonitorState& state) {
+bool MonitorStep(uint64_t step, const StepRollouts& rollouts, const RolloutSignals& signals,
+                 RunMonitorState& state) {
   std::vector<SignalSpan>& spans = state.spans;
   if (!spans.empty() && step <= spans.back().last_step) return false;
-  if (!ArePossibleSignals(rollouts.signals)) return false;
-  spans.push_back({.first_step = step, .last_step = step, .signals = rollouts.signals});
+  if (!ArePossibleSignals(rollouts.signals) || !ArePossibleSignals(signals)) return false;
+  spans.push_back({.first_step = step, .last_step = step, .signals = signals});
   if (spans.size() > kMaxSignalSpans) MergeTwoSpans(spans);
   state.recent_steps.push_back(RecentStepOf(step, rollouts));
   if (state.recent_steps.size() > kRecentSteps)

@@ -24,8 +24,9 @@ constexpr size_t kRecentSteps = 5;
 constexpr size_t kMaxSignalSpans = 32;
 
 // Takes the next step. Returns false, and changes nothing, for a step that is not later than all
-// earlier ones, or whose signals are impossible.
-[[nodiscard]] bool MonitorStep(uint64_t step, const StepRollouts& rollouts, RunMonitorState& state);
+// earlier ones, or whose signals are impossible. The alarms test `signals` (task_levels.h).
+[[nodiscard]] bool MonitorStep(uint64_t step, const StepRollouts& rollouts,
+                               const RolloutSignals& signals, RunMonitorState& state);
 
 // Forgets the steps after this one, to whose weights the run has gone back. Returns whether there
 // were any.

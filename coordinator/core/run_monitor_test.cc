@@ -12,12 +12,16 @@
 namespace warpsmith {
 namespace {
 
+bool MonitorUnmixed(uint64_t step, const StepRollouts& rollouts, RunMonitorState& state) {
+  return MonitorStep(step, rollouts, rollouts.signals, state);
+}
+
 struct MonitoredRun {
   explicit MonitoredRun(uint64_t seed) : random(seed) {}
 
   void Train(const ScriptedPolicy& policy, uint64_t steps = 1) {
     for (uint64_t i = 0; i < steps; ++i)
-      EXPECT_TRUE(MonitorStep(++step, DrawRollouts(policy, random), state));
+      EXPECT_TRUE(MonitorUnmixed(++step, DrawRollouts(policy, random), state));
   }
 
   Random random;
@@ -112,8 +116,8 @@ TEST(RunMonitor, IgnoresRepeatedAndImpossibleSteps) {
   MonitoredRun run(1);
   run.Train({}, 3);
   const RunMonitorState before = run.state;
-  EXPECT_FALSE(MonitorStep(3, DrawRollouts({}, run.random), run.state));
-  EXPECT_FALSE(MonitorStep(4, DrawRollouts({.entropy = NAN}, run.random), run.state));
+  EXPECT_FALSE(MonitorUnmixed(3, DrawRollouts({}, run.random), run.state));
+  EXPECT_FALSE(MonitorUnmixed(4, DrawRollouts({.entropy = NAN}, run.random), run.state));
   EXPECT_EQ(run.state, before);
 }
 

@@ -22,6 +22,7 @@
 #include "coordinator/core/record.h"
 #include "coordinator/core/shares.h"
 #include "coordinator/core/stall_clock.h"
+#include "coordinator/core/task_levels.h"
 #include "coordinator/core/task_mixture.h"
 #include "coordinator/core/task_shelf.h"
 #include "coordinator/core/unusable_items.h"
@@ -224,6 +225,7 @@ class TrainingRun {
   VersionLine line;
   Finals finals;
   ValidationRounds validation;
+  TaskLevels task_levels;
   StallClock stall;
   std::vector<SickReplica> sick_replicas;  // A worker has last reported these of its model.
   bool is_being_deleted = false;           // No further change may be stored.

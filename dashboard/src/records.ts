@@ -411,6 +411,11 @@ export interface GroupMoments {
   sum_of_squares: number | null;
 }
 
+export interface GroupRollouts {
+  task: string;
+  signals: RolloutSignals;
+}
+
 export interface History {
   status: RunStatus;
   evaluations: EvaluationPoint[];
@@ -1038,6 +1043,7 @@ export interface StepRollouts {
   by_suite: RolloutSlice[];
   by_turn: RolloutSlice[];
   signals: RolloutSignals;
+  by_group: GroupRollouts[];
 }
 
 export interface StepsPage {

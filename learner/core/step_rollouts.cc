@@ -15,6 +15,7 @@ namespace {
 
 struct RolloutTurn {
   GroupId group;
+  const TaskId* task = nullptr;
   std::string suite;
   size_t number = 0;  // among the judged turns of its episode
   TurnScore score;
@@ -163,8 +164,11 @@ void DescribeRollouts(const Algorithm& algorithm, std::span<const Trajectory> ba
   // Returns the episode's turns, which stay valid until the next call.
   const auto add = [&](GroupId group, const TaskId& task, const std::vector<TurnScore>& scores) {
     for (size_t i = 0; i < scores.size(); ++i)
-      turns.push_back(
-          {.group = group, .suite = SuiteOfTask(task), .number = i, .score = scores[i]});
+      turns.push_back({.group = group,
+                       .task = &task,
+                       .suite = SuiteOfTask(task),
+                       .number = i,
+                       .score = scores[i]});
     return std::span(turns).last(scores.size());
   };
   for (size_t i = 0; i < batch.size(); ++i) {
@@ -181,13 +185,17 @@ void DescribeRollouts(const Algorithm& algorithm, std::span<const Trajectory> ba
   for (const RolloutTurn& turn : turns) all.push_back(&turn);
   StepRollouts rollouts{
       .all = SliceOfTurns(all), .by_suite = SlicesBySuite(all), .by_turn = SlicesByTurn(all)};
-  RolloutSignals& signals = rollouts.signals;
+  std::map<GroupId, const TaskId*> tasks;
+  for (const RolloutTurn& turn : turns) tasks[turn.group] = turn.task;
   for (const auto& [id, group] : TotalsByGroup(all)) {
-    AddGroupValue(group.correct / group.turns, signals.correct);
-    AddGroupValue(group.cheats / group.turns, signals.cheats);
-    AddGroupValue(group.cut_off / group.turns, signals.cut_off);
-    if (group.sampled_tokens > 0)
-      AddGroupValue(group.surprisal / group.sampled_tokens, signals.entropy);
+    GroupRollouts& own = rollouts.by_group.emplace_back(*tasks.at(id));
+    for (RolloutSignals* signals : {&rollouts.signals, &own.signals}) {
+      AddGroupValue(group.correct / group.turns, signals->correct);
+      AddGroupValue(group.cheats / group.turns, signals->cheats);
+      AddGroupValue(group.cut_off / group.turns, signals->cut_off);
+      if (group.sampled_tokens > 0)
+        AddGroupValue(group.surprisal / group.sampled_tokens, signals->entropy);
+    }
     if (!group.has_gradient) step.groups_without_gradient.push_back(id.value());
   }
   step.report.rollouts = std::move(rollouts);
