@@ -4,7 +4,7 @@ warpsmith_library(runtime
   SRCS checksum.cc child_flags.cc compression.cc config.cc device_lock.cc file_cache.cc
        file_digests.cc files.cc install.cc joined_files.cc keyring.cc line_process.cc log.cc memory_file.cc python_command.cc
        python_environment.cc run_to_end.cc sha256.cc signals.cc subprocess.cc suspension.cc transferred_folder.cc triton_installation.cc
-       cgroup_limits.cc mount_table.cc package_target.cc toml_limits.cc
+       cgroup_limits.cc integer_variable.cc mount_table.cc package_target.cc toml_limits.cc
   DEPS base model fmt::fmt spdlog::spdlog OpenSSL::Crypto PkgConfig::xxhash PkgConfig::zstd)
 # Where the library was built so, it chooses among SSE2, AVX2 and AVX-512 when it runs.
 include(CheckLibraryExists)

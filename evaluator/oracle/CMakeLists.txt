@@ -29,7 +29,7 @@ if(TARGET false_rewards_test)
   target_compile_definitions(false_rewards_test PRIVATE FMT_HEADER_ONLY)
 endif()
 warpsmith_test(baselines_test TORCH
-  SRCS baselines_test.cc energy_test.cc
+  SRCS baselines_test.cc core_crowding_test.cc energy_test.cc
   DEPS oracle fake_oracle_device clockd_host nvml)
 warpsmith_test(baselines_gpu_test TORCH
   SRCS baselines_gpu_test.cc

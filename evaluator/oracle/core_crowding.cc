@@ -1,24 +1,58 @@
 #include "evaluator/oracle/core_crowding.h"
 
+#include <ATen/Parallel.h>
+
 #include <chrono>
 #include <ctime>
+#include <thread>
+#include <vector>
 
 namespace warpsmith {
+namespace {
 
-double WallByCpuTime() {
+constexpr double kSpinUs = 10'000;  // This lasts several turns of the scheduler.
+
+// Returns the CPU time that it has spent.
+double SpinThisThread() {
   const auto cpu_us = [] {
     timespec now{};
     clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
     return (static_cast<double>(now.tv_sec) * 1e6) + (static_cast<double>(now.tv_nsec) * 1e-3);
   };
-  constexpr double kSpinUs = 10'000;  // This lasts several turns of the scheduler.
-  const auto began = std::chrono::steady_clock::now();
   const double start = cpu_us();
   double spent = 0;
   while (spent < kSpinUs) spent = cpu_us() - start;
-  return std::chrono::duration<double, std::micro>(std::chrono::steady_clock::now() - began)
-             .count() /
-         spent;
+  return spent;
+}
+
+double WallUsSince(std::chrono::steady_clock::time_point start) {
+  return std::chrono::duration<double, std::micro>(std::chrono::steady_clock::now() - start)
+      .count();
+}
+
+bool ParallelSpinIsDelayed() {
+  constexpr double kMostWallByCpuTime = 1.25;
+  const auto start = std::chrono::steady_clock::now();
+  std::vector<std::jthread> others(static_cast<size_t>(at::get_num_threads() - 1));
+  for (std::jthread& other : others) other = std::jthread(SpinThisThread);
+  SpinThisThread();
+  others.clear();
+  return WallUsSince(start) > kMostWallByCpuTime * kSpinUs;
+}
+
+}  // namespace
+
+double WallByCpuTime() {
+  const auto start = std::chrono::steady_clock::now();
+  const double spent = SpinThisThread();
+  return WallUsSince(start) / spent;
+}
+
+// The majority of three probes decides, because a quiet machine has short interruptions too.
+bool SlotIsCrowded() {
+  if (at::get_num_threads() == 1) return false;
+  const bool first = ParallelSpinIsDelayed();
+  return first == ParallelSpinIsDelayed() ? first : ParallelSpinIsDelayed();
 }
 
 }  // namespace warpsmith

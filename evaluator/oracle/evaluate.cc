@@ -13,6 +13,7 @@
 #include "common/runtime/log.h"
 #include "evaluator/oracle/autotuning.h"
 #include "evaluator/oracle/baseline_times.h"
+#include "evaluator/oracle/core_crowding.h"
 #include "evaluator/oracle/direct_execution.h"
 #include "evaluator/oracle/hand_over.h"
 #include "evaluator/oracle/index_overflow.h"
@@ -116,6 +117,12 @@ Status PrepareChecks(KnownTask& known, const EvaluationSteps& steps) {
   for (const size_t index : steps.timed) RETURN_IF_ERROR(known.Bounds(index));
   for (const size_t index : steps.patterns) RETURN_IF_ERROR(known.Patterns(index));
   return {};
+}
+
+Ending CrowdedSlot() {
+  return Infrastructure{InfrastructureKind::kTooNoisy,
+                        "other processes use the host device's cores; stop them, or set "
+                        "WARPSMITH_HOST_CORES=1 to measure CPU time on one core"};
 }
 
 // Why a measurement may not become a score; nothing: it may.
@@ -297,6 +304,7 @@ Outcome Judge::Run(Bench& bench, const EvaluationSteps& steps, CasePlans& own_pl
       bench.random =
           Random(bench.seed,
                  MixSeed({CaseNumber(bench.case_at(index).dims), static_cast<uint64_t>(attempt)}));
+      const bool was_crowded = SlotIsCrowded();
       auto timed = TimeCase(bench, steps, index, invalid + 1 == attempts);
       if (auto* outcome = std::get_if<Outcome>(&timed)) {
         if (std::holds_alternative<Timeout>(*outcome) && IsInterpreted(bench, index))
@@ -309,7 +317,8 @@ Outcome Judge::Run(Bench& bench, const EvaluationSteps& steps, CasePlans& own_pl
         continue;
       }
       auto& [measurements, missing] = std::get<TimedCase>(timed);
-      if (Ending masked = WhyNot(measurements[0])) {
+      if (Ending masked =
+              was_crowded || SlotIsCrowded() ? CrowdedSlot() : WhyNot(measurements[0])) {
         bench.known.FreeRounds(index).clear();  // they may be what was wrong
         if (++invalid == attempts) return std::move(*masked);
         continue;

@@ -24,7 +24,6 @@
 // warpsmith-oracle --filter-tasks FILE: runs the filters of `warpsmith synthesize`.
 #include <malloc.h>
 
-#include <charconv>
 #include <cstdint>
 #include <cstdlib>
 #include <filesystem>
@@ -41,6 +40,7 @@
 #include "common/model/outcomes/baselines.h"
 #include "common/runtime/child_flags.h"
 #include "common/runtime/files.h"
+#include "common/runtime/integer_variable.h"
 #include "common/runtime/log.h"
 #include "common/runtime/subprocess.h"
 #include "common/wire/codec.h"
@@ -113,20 +113,6 @@ BaselineKinds BaselinesOf(const DeviceFacts& device, const std::filesystem::path
     kinds.others.push_back(
         CompiledBaseline(name, device, PlatformOf(device, HostInstructionSet()), packages));
   return kinds;
-}
-
-// Returns 0 if the variable is unset or empty. `expected` describes its values in an error.
-Result<int32_t> IntegerVariable(const char* name, int32_t least, int32_t most,
-                                const char* expected) {
-  const char* variable = std::getenv(name);
-  const std::string_view text = variable == nullptr ? "" : variable;
-  if (text.empty()) return 0;
-  int32_t value = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), value);
-  if (error != std::errc() || end != text.end() || value < least || value > most)
-    return Fail(ErrorCode::kInvalidInput,
-                std::string(name) + " must be " + expected + ", not `" + variable + "`");
-  return value;
 }
 
 // The exit status; kInvalidInput: the command line.

@@ -162,5 +162,12 @@ TEST(Cores, TheLaneOwnsTheLastHalf) {
   EXPECT_EQ(SplitCores({3}).rest, (std::vector<int>{3}));
 }
 
+TEST(Cores, NarrowSlotsSpreadOverTheirHalf) {
+  EXPECT_EQ(SomeOf({4, 5, 6, 7, 8}, 2, 10), (std::vector<int>{4, 5}));
+  EXPECT_EQ(SomeOf({4, 5, 6, 7, 8}, 2, 11), (std::vector<int>{6, 7}));
+  EXPECT_EQ(SomeOf({4, 5, 6, 7, 8}, 1, 14), (std::vector<int>{8}));
+  EXPECT_EQ(SomeOf({4, 5}, 3, 7), (std::vector<int>{4, 5}));
+}
+
 }  // namespace
 }  // namespace warpsmith

@@ -38,6 +38,12 @@ CorePlan SplitCores(const std::vector<int>& cores) {
   return {.lane = {middle, cores.end()}, .rest = {cores.begin(), middle}};
 }
 
+std::vector<int> SomeOf(const std::vector<int>& cores, int count, int choice) {
+  if (count >= std::ssize(cores)) return cores;
+  const auto first = cores.begin() + (choice % (std::ssize(cores) / count) * count);
+  return {first, first + count};
+}
+
 void StayOn(const std::vector<int>& cores) {
   if (cores.empty()) return;
   cpu_set_t set;

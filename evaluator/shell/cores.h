@@ -26,6 +26,8 @@ struct NodeShare {
 // The cores that this process may run on, ascending.
 std::vector<int> AllowedCores();
 CorePlan SplitCores(const std::vector<int>& cores);
+// Returns at most `count` consecutive cores. Processes with different `choice`s spread over all.
+[[nodiscard]] std::vector<int> SomeOf(const std::vector<int>& cores, int count, int choice);
 // This thread and those it starts later run there. Best effort.
 void StayOn(const std::vector<int>& cores);
 

@@ -15,6 +15,7 @@
 #include "common/runtime/cgroup_limits.h"
 #include "common/runtime/files.h"
 #include "common/runtime/install.h"
+#include "common/runtime/integer_variable.h"
 #include "common/runtime/log.h"
 #include "common/runtime/sha256.h"
 #include "common/runtime/triton_installation.h"
@@ -62,6 +63,16 @@ WorkerResources FindResources(const ProcessEvaluatorOptions& options) {
                                                    : limit / static_cast<uint64_t>(workers),
           .memory_is_limited =
               options.memory_bytes > 0 || (options.fits_cgroup && cgroup.memory_bytes)};
+}
+
+// More threads than the CPU quota allows would crowd the host device's slot by themselves.
+Result<CorePlan> PlanCores(const ProcessEvaluatorOptions& options) {
+  ASSIGN_OR_RETURN(int most, IntegerVariable("WARPSMITH_HOST_CORES", 1, INT32_MAX,
+                                             "a positive number of cores"));
+  if (most == 0) most = options.shares_machine ? 1 : FindResources(options).cores;
+  CorePlan cores = SplitCores(CoresOf(options.node_share));
+  cores.lane = SomeOf(cores.lane, most, getpid());
+  return cores;
 }
 
 // These checks of the host device need its plugin in the installed g++.
@@ -195,7 +206,7 @@ Result<std::unique_ptr<ProcessEvaluator>> ProcessEvaluator::Start(Options option
   auto impl = std::make_unique<Impl>();
   impl->options = options;
   ASSIGN_OR_RETURN(impl->seeds, EvaluationSeeds::FromEnvironment());
-  const CorePlan cores = SplitCores(CoresOf(options.node_share));
+  ASSIGN_OR_RETURN(const CorePlan cores, PlanCores(options));
   // All devices of the best kind that works here.
   std::string why;
   bool cores_owned = false;

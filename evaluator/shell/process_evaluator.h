@@ -67,6 +67,9 @@ struct ProcessEvaluatorOptions {
   // A worker sets this, to lower its children's limits until all of them fit its cgroup at once. A
   // command that evaluates its user's own candidates keeps the usual limits.
   bool fits_cgroup = false;
+  // A trainer or a model server may run beside a worker. Its host device then takes one core, on
+  // which load does not change the times.
+  bool shares_machine = false;
   uint64_t memory_bytes = 0;  // If it is not 0, it replaces this share of the node's memory.
   NodeShare node_share = {};
   std::filesystem::path system_root = "/";  // This folder holds /dev, /proc and /sys.

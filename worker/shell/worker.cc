@@ -158,6 +158,7 @@ Result<std::unique_ptr<Evaluator>> MakeEvaluator(const WorkerConfig& config, con
                                .allow_direct = config.allow_direct,
                                .open_generator = OpenDefaultKernels,
                                .fits_cgroup = true,
+                               .shares_machine = true,
                                .memory_bytes = static_cast<uint64_t>(config.memory_mb) << 20,
                                .node_share = share}));
   *unusable_gpus = evaluator->UnusableGpus().size();
