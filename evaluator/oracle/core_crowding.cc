@@ -1,11 +1,11 @@
 #include "evaluator/oracle/core_crowding.h"
 
-#include <ATen/Parallel.h>
-
 #include <chrono>
 #include <ctime>
 #include <thread>
 #include <vector>
+
+#include "common/model/devices/device_kind.h"
 
 namespace warpsmith {
 namespace {
@@ -30,10 +30,10 @@ double WallUsSince(std::chrono::steady_clock::time_point start) {
       .count();
 }
 
-bool ParallelSpinIsDelayed() {
+bool ParallelSpinIsDelayed(int cores) {
   constexpr double kMostWallByCpuTime = 1.25;
   const auto start = std::chrono::steady_clock::now();
-  std::vector<std::jthread> others(static_cast<size_t>(at::get_num_threads() - 1));
+  std::vector<std::jthread> others(static_cast<size_t>(cores - 1));
   for (std::jthread& other : others) other = std::jthread(SpinThisThread);
   SpinThisThread();
   others.clear();
@@ -49,10 +49,11 @@ double WallByCpuTime() {
 }
 
 // The majority of three probes decides, because a quiet machine has short interruptions too.
-bool SlotIsCrowded() {
-  if (at::get_num_threads() == 1) return false;
-  const bool first = ParallelSpinIsDelayed();
-  return first == ParallelSpinIsDelayed() ? first : ParallelSpinIsDelayed();
+bool SlotIsCrowded(const DeviceFacts& device) {
+  const int cores = device.sm_count;
+  if (!TraitsOf(device.kind).shares_host_cores || cores <= 1) return false;
+  const bool first = ParallelSpinIsDelayed(cores);
+  return first == ParallelSpinIsDelayed(cores) ? first : ParallelSpinIsDelayed(cores);
 }
 
 }  // namespace warpsmith

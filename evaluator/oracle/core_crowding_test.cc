@@ -5,8 +5,6 @@
 #include <thread>
 #include <vector>
 
-#include "evaluator/oracle/reference.h"
-
 namespace warpsmith {
 namespace {
 
@@ -17,10 +15,9 @@ TEST(CoreCrowding, LoadCrowdsASlotOfSeveralCoresButNotOneOfOne) {
       while (!stop.stop_requested()) {
       }
     });
-  ConfigureTorch(2);
-  EXPECT_TRUE(SlotIsCrowded());
-  ConfigureTorch(1);
-  EXPECT_FALSE(SlotIsCrowded());
+  EXPECT_TRUE(SlotIsCrowded({.kind = DeviceKind::kHost, .sm_count = 2}));
+  EXPECT_FALSE(SlotIsCrowded({.kind = DeviceKind::kHost, .sm_count = 1}));
+  EXPECT_FALSE(SlotIsCrowded({.kind = DeviceKind::kCuda, .sm_count = 2}));
 }
 
 }  // namespace

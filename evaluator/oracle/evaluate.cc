@@ -304,7 +304,7 @@ Outcome Judge::Run(Bench& bench, const EvaluationSteps& steps, CasePlans& own_pl
       bench.random =
           Random(bench.seed,
                  MixSeed({CaseNumber(bench.case_at(index).dims), static_cast<uint64_t>(attempt)}));
-      const bool was_crowded = SlotIsCrowded();
+      const bool was_crowded = SlotIsCrowded(bench.device.facts());
       auto timed = TimeCase(bench, steps, index, invalid + 1 == attempts);
       if (auto* outcome = std::get_if<Outcome>(&timed)) {
         if (std::holds_alternative<Timeout>(*outcome) && IsInterpreted(bench, index))
@@ -317,8 +317,9 @@ Outcome Judge::Run(Bench& bench, const EvaluationSteps& steps, CasePlans& own_pl
         continue;
       }
       auto& [measurements, missing] = std::get<TimedCase>(timed);
-      if (Ending masked =
-              was_crowded || SlotIsCrowded() ? CrowdedSlot() : WhyNot(measurements[0])) {
+      if (Ending masked = was_crowded || SlotIsCrowded(bench.device.facts())
+                              ? CrowdedSlot()
+                              : WhyNot(measurements[0])) {
         bench.known.FreeRounds(index).clear();  // they may be what was wrong
         if (++invalid == attempts) return std::move(*masked);
         continue;
