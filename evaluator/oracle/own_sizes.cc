@@ -438,6 +438,14 @@ class OwnSizeVerifier {
   std::vector<Dims> passed_, sampled_;  // These have passed in full, and by their last block.
 };
 
+bool CallsDiffer(Bench& bench, const Dims& dims) {
+  const auto found = bench.plans.CallChecks(bench.known.task(), dims);
+  const auto* checks = std::get_if<std::vector<CallCheck>>(&found);
+  return checks != nullptr && std::ranges::any_of(*checks, [](const CallCheck& check) {
+           return check.call > check.calls_run && check.missing_wait.empty();
+         });
+}
+
 }  // namespace
 
 bool NeedsOwnSizes(const Bench& bench) {
@@ -445,6 +453,8 @@ bool NeedsOwnSizes(const Bench& bench) {
 }
 
 std::optional<Dims> SizesThatItNeeds(Bench& bench, CasePlans& own_plans, const Dims& failed) {
+  // Other cases record fewer calls, so they would also pass if only a later call is wrong.
+  if (CallsDiffer(bench, failed)) return std::nullopt;
   const PartClock part(bench.parts, "own_sizes_ms");
   return OwnSizeVerifier(bench, own_plans).NeededSizes(failed);
 }
