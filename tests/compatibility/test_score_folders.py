@@ -18,22 +18,26 @@ def score(folder, words):
     return json.loads(done.stdout)
 
 
-def has_another_baseline(release):
-    """The scores of the releases up to 0.7 turned TF32 off in the baseline's convolutions."""
-    return tuple(map(int, release.name.split("."))) <= (0, 7)
+def version_of(release):
+    return tuple(map(int, release.name.split(".")))
+
+
+def has_other_rules(release):
+    """The releases up to 0.8 did not check a problem's own sizes."""
+    return version_of(release) <= (0, 8)
 
 
 def verdicts(results):
     return {one["source"]: one["outcome"] for one in results}
 
 
-def test_a_finished_score_is_evaluated_again_only_if_its_baseline_differs(release, tmp_path):
+def test_a_finished_score_is_evaluated_again_only_if_its_rules_differ(release, tmp_path):
     out = tmp_path / "of-answers"
     expected = json.loads((out / "score.json").read_text())
     evaluations = (out / "evaluations.jsonl").read_text()
     assert 0 < expected["correct"] < expected["answers"]
     again = score(tmp_path, ANSWERS)
-    assert (again["reused"]["evaluations"] == 0) == has_another_baseline(release)
+    assert (again["reused"]["evaluations"] == 0) == has_other_rules(release)
     assert verdicts(again["results"]) == verdicts(expected["results"])
     today = (out / "evaluations.jsonl").read_text()
     assert today.startswith(evaluations)
@@ -50,7 +54,7 @@ def test_an_interrupted_score_requests_only_the_missing_replies(release, tmp_pat
 
     server = ModelServer("new")
     # The releases up to 0.7 stored no proof of the model's weights.
-    vouches = ["--same-model"] * has_another_baseline(release)
+    vouches = ["--same-model"] * (version_of(release) <= (0, 7))
     result = score(tmp_path, [*server.command(SAMPLES), *vouches])
     assert result["answers"] == PROBLEMS * SAMPLES
     assert len(served) + len(server.kernels) == PROBLEMS * SAMPLES * TURNS
@@ -61,4 +65,4 @@ def test_an_interrupted_score_requests_only_the_missing_replies(release, tmp_pat
     assert sorted(scored) == sorted(kernel.strip() for kernel in served + server.kernels)
     assert first_samples.items() <= verdicts(result["results"]).items()
     is_repeated = any("evaluated again" in warning for warning in result["warnings"])
-    assert is_repeated == has_another_baseline(release)
+    assert is_repeated == has_other_rules(release)

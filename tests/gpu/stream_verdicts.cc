@@ -36,10 +36,13 @@ Json ConcurrentPairs(const Recording& recording) {
 }
 
 // A kernel's grid and a memset's byte do not affect a conflict, so they carry the step's index.
+// The copies are a check's snapshots.
 Json OrderOf(const ResolvedPlan& plan) {
   Json order = Json::array();
   for (const ResolvedLaunch& step : plan.launches)
-    order.push_back(step.kind == StepKind::kLaunch ? step.grid[0] - 1 : step.arguments[1].bits[0]);
+    if (step.kind != StepKind::kCopy)
+      order.push_back(step.kind == StepKind::kLaunch ? step.grid[0] - 1
+                                                     : step.arguments[1].bits[0]);
   return order;
 }
 
@@ -54,7 +57,6 @@ void AnswerRecordings() {
   Task task;
   task.inputs = {{.name = "x", .shape = {"n"}}};
   task.outputs = {{.name = "y", .shape = {"n"}}};
-  // With atomics, a check has only the recorded steps and no snapshots.
   const CompiledCandidate compiled{
       .kernels = {{.name = "step", .parameters = {ParameterType::kPointer}, .atomics = true}},
       .form = CandidateForm::kLauncher};
