@@ -76,12 +76,14 @@ TEST(RunUpload, ALargeRunIsUploadedOnceInSeveralRequests) {
   EXPECT_EQ(server.uploaded, server.packs.size());
 }
 
+auto DigestOf(const RunSpec& spec, auto which) {
+  PackServer server;
+  EXPECT_TRUE(server.Submit(spec));
+  return server.*which;
+}
+
 TEST(RunUpload, TheDigestCoversTheSettingsAndEveryTask) {
-  const auto digest_of = [](const RunSpec& spec) {
-    PackServer server;
-    EXPECT_TRUE(server.Submit(spec));
-    return server.digest;
-  };
+  const auto digest_of = [](const RunSpec& spec) { return DigestOf(spec, &PackServer::digest); };
   for (const RunSpec& spec : {RunOfManyTasks(8), RunOfManyTasks(100, 10'000)}) {
     RunSpec longer = spec, edited = spec;
     ++longer.budget_evaluations;
@@ -94,9 +96,7 @@ TEST(RunUpload, TheDigestCoversTheSettingsAndEveryTask) {
 
 TEST(RunUpload, TheTasksDigestChangesWithATaskAndNotWithTheSeed) {
   const auto digest_of = [](const RunSpec& spec) {
-    PackServer server;
-    EXPECT_TRUE(server.Submit(spec));
-    return server.tasks_digest;
+    return DigestOf(spec, &PackServer::tasks_digest);
   };
   for (const RunSpec& spec : {RunOfManyTasks(8), RunOfManyTasks(100, 10'000)}) {
     RunSpec reseeded = spec, edited = spec;

@@ -1,4 +1,4 @@
-// Which cores belong to whom: the host device's lane (oracle and runner) owns the last half of
+// Which cores belong to whom: the host device's lane (oracle and runner) is in the last half of
 // those that this process may use, at least one; everything else runs on the rest. With one core
 // they share.
 #pragma once

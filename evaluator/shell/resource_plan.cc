@@ -38,7 +38,7 @@ uint64_t PoolBytes(int compilers, int recorders) {
   return BytesOf(compilers, kCompilerShareBytes) + BytesOf(recorders, kRecorderBytes);
 }
 
-// A GPU's slot busy-waits on one core, and the host device's slot owns half of the cores.
+// A GPU's slot busy-waits on one core, and half of the cores are kept for the host device's slot.
 int CompilersForCores(int cores, const WorkerDemand& demand) {
   const int half = (cores + 1) / 2;
   return std::clamp(demand.on_gpus ? std::max(cores - demand.device_slots, half) : half, 1,
