@@ -294,6 +294,7 @@ enum WaitReason {
   modelLoading @18;  # Its learner is present, and loads the model.
   stalled @19;  # Its episodes have long had no reply and no verdict.
   sickReplica @20;  # The other replicas of its model do that one's work.
+  serversInUse @21;  # Full training needs the model's servers alone, and it is another run's turn.
 }
 
 struct Wait {

@@ -117,6 +117,7 @@ struct RunThroughput {
   maxStaleness @8 :UInt32;
   bottleneck @9 :Bottleneck;
   advice @10 :Text;  # It names the setting or the GPUs that would lift the bottleneck.
+  lastStep @11 :UInt64;  # The figures end with this step. It is 0 in a record of an older release.
 }
 
 struct OutcomeShare {
@@ -160,6 +161,7 @@ struct RolloutSignals {
   cheats @1 :GroupMoments;
   cutOff @2 :GroupMoments;
   entropy @3 :GroupMoments;  # the negative log-probability of a sampled token, in nats
+  reward @4 :GroupMoments;  # Only the curves show it.
 }
 
 struct GroupRollouts {
@@ -174,6 +176,8 @@ struct StepRollouts {
   byTurn @2 :List(RolloutSlice);
   signals @3 :RolloutSignals;
   byGroup @4 :List(GroupRollouts);  # Only the coordinator's alarms read this, so it is not stored.
+  standardized @5 :RolloutSignals;
+  # The coordinator sets `signals` as they would be with the run's whole task mix (coordinator/core/task_levels.h).
 }
 
 struct RecentStep {

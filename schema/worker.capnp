@@ -143,7 +143,7 @@ struct WeightsRefused {
 }
 
 struct SickReplica {
-  index @0 :UInt32;  # This is its place in the model's `url`.
+  name @0 :Text;  # This is its index in the model's `url`, or the address that was discovered.
   why @1 :Text;
 }
 

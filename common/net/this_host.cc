@@ -64,6 +64,15 @@ std::vector<std::string> EndpointsOf(const std::string& address) {
   return endpoints;
 }
 
+std::vector<std::string> AddressesInOneFamily(const std::string& host) {
+  std::vector<std::string> addresses = AddressesOf(host);
+  if (std::ranges::any_of(addresses, IsIpv4Address))
+    std::erase_if(addresses, [](const std::string& one) { return !IsIpv4Address(one); });
+  std::ranges::sort(addresses);
+  addresses.erase(std::ranges::unique(addresses).begin(), addresses.end());
+  return addresses;
+}
+
 bool NeedsIpv6(const std::string& host) {
   if (host.starts_with('[')) return !IsIpv4Address(host);
   if (host == "*" || host == "lo") return false;

@@ -13,6 +13,9 @@ namespace warpsmith {
 // address uses IPv4. A name that does not resolve yet uses IPv6 only on a machine without IPv4.
 [[nodiscard]] bool NeedsIpv6(const std::string& host);
 
+// Returns the IPv4 addresses of `host`, or else its IPv6 addresses, sorted and each once.
+[[nodiscard]] std::vector<std::string> AddressesInOneFamily(const std::string& host);
+
 // Returns the host of the first "tcp://HOST:PORT" endpoint. An IPv6 address keeps its brackets.
 [[nodiscard]] std::string HostOf(const std::string& endpoint);
 

@@ -6,7 +6,7 @@ warpsmith_library(serving_core
   DEPS wire suite model base fmt::fmt nlohmann_json::nlohmann_json)
 warpsmith_library(model_list
   SRCS agent_list.cc http_call.cc model_list.cc reward_list.cc weight_reloader.cc
-  DEPS serving_core http_proxy runtime CURL::libcurl)
+  DEPS serving_core http_proxy runtime this_host CURL::libcurl)
 add_dependencies(warpsmith_model_list engine_files)
 configure_file(agents.toml ${CMAKE_BINARY_DIR}/share/warpsmith/agents.toml COPYONLY)
 

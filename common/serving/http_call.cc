@@ -63,11 +63,21 @@ std::string UrlOfPath(const HttpEndpoint& endpoint, const std::string& path) {
   return url + path;
 }
 
+std::string HostOfUrl(const std::string& url) {
+  const std::unique_ptr<CURLU, decltype(&curl_url_cleanup)> parsed(curl_url(), curl_url_cleanup);
+  char* host = nullptr;
+  if (curl_url_set(parsed.get(), CURLUPART_URL, url.c_str(), 0) != CURLUE_OK ||
+      curl_url_get(parsed.get(), CURLUPART_HOST, &host, 0) != CURLUE_OK)
+    return "";
+  return std::unique_ptr<char, decltype(&curl_free)>(host, curl_free).get();
+}
+
 HttpTransfer::HttpTransfer(const HttpEndpoint& endpoint, const std::string& url,
                            const std::string& body, Duration timeout, curl_write_callback write,
                            void* to, const std::string& content_type)
     : proxy_(endpoint.socket.empty() ? HttpProxy::For(url) : HttpProxy()),
       headers_(nullptr, curl_slist_free_all),
+      connect_to_(nullptr, curl_slist_free_all),
       easy_(NewEasyHandle(), curl_easy_cleanup) {
   curl_slist* headers = curl_slist_append(nullptr, ("Content-Type: " + content_type).c_str());
   headers = curl_slist_append(headers, "Expect:");  // Some servers never answer it.
@@ -77,6 +87,11 @@ HttpTransfer::HttpTransfer(const HttpEndpoint& endpoint, const std::string& url,
   curl_easy_setopt(easy(), CURLOPT_URL, url.c_str());
   if (!endpoint.socket.empty())
     curl_easy_setopt(easy(), CURLOPT_UNIX_SOCKET_PATH, endpoint.socket.c_str());
+  if (const std::string& address = endpoint.address; !address.empty()) {
+    const std::string host = address.find(':') == std::string::npos ? address : "[" + address + "]";
+    connect_to_.reset(curl_slist_append(nullptr, ("::" + host + ":").c_str()));
+    curl_easy_setopt(easy(), CURLOPT_CONNECT_TO, connect_to_.get());
+  }
   proxy_.ApplyTo(easy());
   curl_easy_setopt(easy(), CURLOPT_PROTOCOLS_STR, "http,https");
   curl_easy_setopt(easy(), CURLOPT_HTTPHEADER, headers);

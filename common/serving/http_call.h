@@ -22,6 +22,9 @@ namespace warpsmith {
 // Returns the endpoint's address without its /v1, followed by `path`.
 [[nodiscard]] std::string UrlOfPath(const HttpEndpoint& endpoint, const std::string& path);
 
+// Returns "" for a text that is no URL.
+[[nodiscard]] std::string HostOfUrl(const std::string& url);
+
 // A write callback for libcurl that appends to the string `to`.
 template <size_t kMostBytes>
 size_t AppendUpTo(char* bytes, size_t size, size_t count, void* to) {
@@ -46,7 +49,7 @@ class HttpTransfer {
 
  private:
   HttpProxy proxy_;
-  std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> headers_;
+  std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> headers_, connect_to_;
   std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> easy_;
 };
 

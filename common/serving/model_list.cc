@@ -13,8 +13,10 @@
 
 #include "common/base/parse.h"
 #include "common/model/runs/policy_kind.h"
+#include "common/net/this_host.h"
 #include "common/runtime/files.h"
 #include "common/runtime/sha256.h"
+#include "common/serving/http_call.h"
 #include "common/serving/list_file.h"
 
 namespace warpsmith {
@@ -41,6 +43,7 @@ class Reader {
 
   ModelServer Read(const std::string& name, const toml::table& table) {
     constexpr std::array kKnown = {"url",
+                                   "discover",
                                    "dialect",
                                    "model",
                                    "key_env",
@@ -88,6 +91,8 @@ class Reader {
     server.training = ReadTraining(table);
     server.embedded = !server.training.base.empty() && !table.contains("url");
     server.replicas = ReadReplicas(table, server.embedded);
+    server.discovers = Flag(table, "discover", false);
+    if (server.discovers) Discover(table, server.replicas);
     // Helm and Slurm run the embedded server at a `url`. It has the routes and fields of vLLM.
     const std::string kind = Text(table, "dialect", server.embedded ? "embedded" : "openai");
     const std::string dialect = kind == "embedded" ? "vllm" : kind;
@@ -162,6 +167,11 @@ class Reader {
     if (const auto text = table[name].value_exact<std::string>()) return *text;
     Problem(fmt::format("{}: write a string", name));
     return otherwise;
+  }
+  bool Flag(const toml::table& table, const char* name, bool otherwise) {
+    if (table.contains(name) && !table[name].is_boolean())
+      Problem(fmt::format("{}: write true or false", name));
+    return table[name].value_or(otherwise);
   }
   // Reads one text or a list of them, and returns at least one.
   std::vector<std::string> Texts(const toml::table& table, const char* name,
@@ -251,9 +261,7 @@ class Reader {
     if (training.context_parallel != context_parallel || all_ranks % training.context_parallel != 0)
       Problem(fmt::format(
           "context_parallel: write a divisor of the number of ranks on all hosts, {}", all_ranks));
-    if (table.contains("adapt_experts") && !table["adapt_experts"].is_boolean())
-      Problem("adapt_experts: write true or false");
-    training.adapt_experts = table["adapt_experts"].value_or(true);
+    training.adapt_experts = Flag(table, "adapt_experts", true);
     if (const std::string file = Text(table, "chat_template"); !file.empty())
       training.chat_template = std::filesystem::absolute(folder_ / file, ignored);
     if (table.contains("stop_tokens")) training.stop_tokens = Texts(table, "stop_tokens", "");
@@ -283,13 +291,30 @@ class Reader {
     }
     return urls;
   }
-  // Returns where `warpsmith up` runs this part of a replica, or nothing outside of it.
-  HttpEndpoint LocalEndpoint(const char* part, size_t replica) const {
+  // Returns where `warpsmith up` runs this part of a replica, or nothing outside of it. The socket
+  // follows the replica's `url`, so it stays when the operator removes another.
+  HttpEndpoint LocalEndpoint(const char* part, const std::string& url, size_t repetition) const {
     const char* sockets = std::getenv(kModelSocketsVariable);
     if (sockets == nullptr) return {};
     return {.url = "http://localhost/v1",
-            .socket =
-                fmt::format("{}/{}-{}.{}", sockets, Sha256Hex(what_).substr(0, 12), replica, part)};
+            .socket = fmt::format("{}/{}-{}.{}", sockets, Sha256Hex(what_ + url).substr(0, 12),
+                                  repetition, part)};
+  }
+  void Discover(const toml::table& table, std::vector<Replica>& replicas) {
+    Replica service = replicas.front();
+    const std::string host = HostOfUrl(service.server.url);
+    if (!table.contains("url") || replicas.size() > 1 || table.contains("checkpoints") ||
+        (table.contains("puller") && HostOfUrl(service.puller.url) != host))
+      return Problem(
+          "discover: write one `url`, a `puller` on the same host, and no `checkpoints`");
+    if (!table.contains("puller")) service.puller = {};
+    replicas = {service};
+    const std::vector<std::string> addresses = AddressesInOneFamily(host);
+    if (!addresses.empty()) replicas.clear();
+    for (const std::string& address : addresses) {
+      service.server.address = service.admin.address = service.puller.address = address;
+      replicas.push_back(service);
+    }
   }
   std::vector<Replica> ReadReplicas(const toml::table& table, bool embedded) {
     const std::vector<std::string> devices = Texts(table, "server_device", "auto");
@@ -299,7 +324,8 @@ class Reader {
     std::vector<Replica> replicas;
     if (embedded)
       for (const std::string& device : devices)
-        replicas.push_back({.server = LocalEndpoint("sock", replicas.size()), .device = device});
+        replicas.push_back(
+            {.server = LocalEndpoint("sock", "", replicas.size()), .device = device});
     else
       for (const std::string& url : Urls(table, "url", "http://127.0.0.1:8000/v1"))
         replicas.push_back({.server = {.url = url}});
@@ -313,10 +339,12 @@ class Reader {
         use_.samples || use_.samples_from == what_ || pulls ? ReadKey(table, "key") : "";
     const bool updates = pulls || (use_.samples && table.contains("checkpoints"));
     const std::string admin_key = updates ? ReadKey(table, "admin_key") : "";
+    std::map<std::string, size_t> repetitions;
     for (size_t i = 0; i < replicas.size(); ++i) {
       Replica& replica = replicas[i];
-      replica.puller =
-          i < pullers.size() ? HttpEndpoint{.url = pullers[i]} : LocalEndpoint("pull", i);
+      const std::string url = embedded ? "" : replica.server.url;
+      replica.puller = i < pullers.size() ? HttpEndpoint{.url = pullers[i]}
+                                          : LocalEndpoint("pull", url, repetitions[url]++);
       replica.admin = replica.server;
       replica.server.key = replica.puller.key = key;
       replica.admin.key = admin_key.empty() ? key : admin_key;

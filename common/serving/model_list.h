@@ -4,6 +4,7 @@
 //
 //   [qwen]                                  # the name that run files use
 //   url = "http://127.0.0.1:8000/v1"        # or a list, one for each replica
+//   discover = true                         # each address of the url's host is a replica
 //   dialect = "vllm"                        # core/dialect.h; default: openai
 //   model = "Qwen/Qwen3-Coder-30B-A3B"      # as the server calls it; default: the only one it has
 //   key_env = "QWEN_KEY"                    # the variable that holds the key, or key_file = "..."
@@ -69,9 +70,11 @@ struct ModelTraining {
 };
 
 struct HttpEndpoint {
-  std::string url;     // empty: there is no such endpoint
-  std::string socket;  // a Unix socket to use instead of the URL's host; or empty
-  std::string key;     // never logged, printed or recorded
+  std::string url;           // empty: there is no such endpoint
+  std::string socket;        // a Unix socket to use instead of the URL's host; or empty
+  std::string key;           // never logged, printed or recorded
+  std::string address = {};  // If it is set, connections go to this IP address of the URL's host.
+  bool operator==(const HttpEndpoint&) const = default;
 };
 
 struct Replica {
@@ -79,11 +82,14 @@ struct Replica {
   HttpEndpoint admin;   // the same server with the key for weight updates
   HttpEndpoint puller;  // With a socket, `warpsmith up` starts it.
   std::string device;   // of an embedded server
+  bool operator==(const Replica&) const = default;
 };
 
 struct ModelServer {
   std::string name, model;
   bool embedded = false;  // It has no `url`, so `warpsmith up` starts its replicas on sockets.
+  // The replicas are the addresses of one host. Without an address, there is one for the host.
+  bool discovers = false;
   std::vector<Replica> replicas;
   ModelTraining training;
   const Dialect* dialect = nullptr;

@@ -36,6 +36,15 @@ TEST_F(ModelListTest, AllProblemsAtOnce) {
   EXPECT_THAT(Problems("[a\n"), HasSubstr("models.toml:"));
 }
 
+TEST_F(ModelListTest, DiscoversTheAddressesOfOneHost) {
+  const auto models = Load("[a]\nurl = 'http://localhost:8000/v1'\ndiscover = true\n");
+  ASSERT_TRUE(models);
+  ASSERT_EQ(models->at("a").replicas.size(), 1U);
+  EXPECT_EQ(models->at("a").replicas[0].server.address, "127.0.0.1");
+  EXPECT_THAT(Problems("[a]\nurl = ['http://localhost', 'http://localhost:1']\ndiscover = true\n"),
+              HasSubstr("discover: write one `url`"));
+}
+
 TEST_F(ModelListTest, TheTimeoutFollowsTheTokenLimitUnlessItIsGiven) {
   const auto models = Load("[a]\nurl = \"http://x\"\n[b]\nurl = \"http://x\"\ntimeout_s = 7200\n");
   ASSERT_TRUE(models) << models.error().message;

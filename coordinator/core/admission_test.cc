@@ -159,7 +159,7 @@ TEST_F(AdmissionTest, TheStatusNamesASickReplicaUntilItReturns) {
     Pass(seconds(2));
     return std::get<RunStatus>(Ask(GetRun{run_})).problem;
   };
-  EXPECT_THAT(problem_with({{2, "it hangs"}}),
+  EXPECT_THAT(problem_with({{"2", "it hangs"}}),
               testing::HasSubstr("replica 2 of its model, because it hangs"));
   EXPECT_EQ(problem_with({}), "");
 }
@@ -176,6 +176,32 @@ TEST_F(AdmissionTest, AHigherPriorityGetsTheServers) {
   ServersHold(128);
   Pass(seconds(2));
   EXPECT_GE(core->runs().at(other).awaiting_reply(), 120);
+}
+
+TEST_F(AdmissionTest, AHigherPriorityGetsTheServersForFullWeightsOnceTheyAreFree) {
+  RunSpec spec = AdaptiveSpec(8);
+  spec.policy_settings["tuning"] = "full";
+  Begin(1024, spec);
+  ServersHold(8);
+  Pass(seconds(2));
+  ASSERT_EQ(Started(), 8U);
+  spec.claim.priority = Priority::kHigh;
+  const RunId urgent = Submit(spec, "urgent");
+  Pass(seconds(2));
+  LearnerSays("lena", Weights(urgent, kFirst));
+  Says(kAnna, WeightsInUse{urgent, kFirst});
+  Pass(seconds(2));
+  ASSERT_EQ(Started(), 8U);
+  for (const AssignJob& job : jobs_) {
+    Says(kAnna, Progress{job.job, job.fence});
+    ASSERT_EQ(Heard<RecallJob>(kAnna).size(), 1U);
+    Says(kAnna, JobFailed{.job = job.job, .fence = job.fence, .recalled = true});
+  }
+  Pass(seconds(2));
+  ASSERT_GT(Started(), 8U);
+  for (const AssignJob& job : std::span(jobs_).subspan(8))
+    EXPECT_EQ(std::get<EpisodeJob>(job.body).id.run, urgent);
+  EXPECT_THAT(StatusOf(run_).problem, testing::HasSubstr("waits for its turn: run 2"));
 }
 
 }  // namespace

@@ -14,6 +14,7 @@
 #include "coordinator/core/learner.h"
 #include "coordinator/core/leases.h"
 #include "coordinator/core/runs.h"
+#include "coordinator/core/server_turns.h"
 #include "coordinator/core/settings.h"
 #include "coordinator/core/shares.h"
 #include "coordinator/core/submission_room.h"
@@ -54,12 +55,14 @@ struct ClusterState {
   GpuTime gpu_time;
   ThroughputMonitor throughput;
   std::map<RunId, TrainingRun> runs;
-  std::map<RunId, TrainingRun*> live;  // These point into `runs`.
-  std::set<RunId> ending;              // These runs have ended, but their end is not durable yet.
+  std::map<RunId, TrainingRun*> live;   // These point into `runs`.
+  std::set<RunId> ending;               // These runs have ended, but their end is not durable yet.
+  std::set<RunId> runs_with_new_steps;  // LaggingDevices takes these, of trained language models.
   RedisHealth redis;
   SafeguardHealth safeguards;
-  std::string learner_upload_error;                // It comes from the last heartbeat.
-  std::map<std::string, ServerLoad> server_loads;  // the last report on each model
+  std::string learner_upload_error;                 // It comes from the last heartbeat.
+  std::map<std::string, ServerLoad> server_loads;   // the last report on each model
+  std::map<std::string, ServerTurns> server_turns;  // It has the models that a run needs alone.
 
   TimePoint started;
   TimePoint now;  // This is the time of the current step, or of the last one.

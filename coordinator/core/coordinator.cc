@@ -158,6 +158,7 @@ Effects Coordinator::Step(TimePoint now, std::span<Event> events) {
   parts.state.throughput.Sample(parts.state);
   parts.outbox.Reserve(2 * events.size());  // they are large, and most events bring one or two
   for (Event& event : events) std::visit(EventRouter{parts, now}, event);
+  parts.lagging.Review(now);
   parts.fleet.CloseDevices(now);
   parts.dispatcher.Dispatch(now);
   for (DeviceModelPinned& pin : parts.state.pins.TakeChanges()) parts.outbox.Put(std::move(pin));

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "coordinator/core/client_handler.h"
+#include "coordinator/core/lagging_devices.h"
 #include "coordinator/core/worker_handler.h"
 
 namespace warpsmith {
@@ -32,6 +33,7 @@ struct CoreParts {
   Lifecycle lifecycle{state,     outbox,   eligibility,   waits,      fleet,
                       retention, notifier, confirmations, comparisons};
   Dispatcher dispatcher{state, outbox, eligibility, placement, fleet, notifier, lifecycle};
+  LaggingDevices lagging{state, outbox, fleet, lifecycle};
   ResultHandler results{state, outbox, checks, fleet, confirmations, comparisons, lifecycle};
   WorkerHandler worker_handler{state,    outbox,    eligibility, checks, fleet,
                                notifier, lifecycle, dispatcher,  results};

@@ -64,7 +64,7 @@ void Dispatcher::Rank() {
         share.needs = run.needs();
         share.open = run.samples();  // it may have a group to begin
       }
-      share.open = share.open && !run.paused();
+      share.open = share.open && !run.paused() && !(key.kinds.empty() && run.awaits_servers_of);
     }
     state_.shares.Set(queue->number, std::move(share));
   }
@@ -204,6 +204,10 @@ void Dispatcher::Grant(TimePoint now, Job& job, Worker& worker, const DeviceWish
   state_.leases.Grant(job.id, fence, worker.id, *device, credit);
   state_.vacancies.Changed(worker);
   job.holder = worker.id;
+  // An episode's wait for a verdict starts again, or its new device would seem to lag.
+  if (TrainingRun* run = job.episode() ? state_.FindRun(job.episode()->id.run) : nullptr;
+      run != nullptr && run->verdicts.contains(job.id))
+    run->verdicts.Arrive(now, job.id, {worker.id, *device});
   // What waited for its turn until now has all of its time before it; a later attempt that of one.
   if (job.deadline && !job.promised())
     state_.jobs.SetDeadline(job, job.attempt == 1

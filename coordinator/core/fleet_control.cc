@@ -134,7 +134,7 @@ void FleetControl::CloseDevices(TimePoint now) {
 bool FleetControl::CloseDevices(TimePoint now, Worker& worker) {
   const auto cordoned = [&](const std::string& what) { return cordons_.Find(what) != nullptr; };
   const auto& load = state_.leases.Load(worker.id);
-  std::set<int32_t> closed;
+  std::set<int32_t> closed = worker.lagging;
   for (int32_t i = 0; i < static_cast<int32_t>(worker.offer.devices.size()); ++i) {
     const std::string key = worker.DeviceKey(i);
     const bool proves = cordons_.MayTry(key, now) && !load.contains(i);
@@ -172,6 +172,8 @@ WorkerStatus FleetControl::StatusOf(TimePoint now, const Worker& worker) const {
   auto load = state_.leases.Load(worker.id);
   for (int32_t i = 0; i < static_cast<int32_t>(worker.offer.devices.size()); ++i) {
     add(i, worker.DeviceKey(i));
+    if (worker.lagging.contains(i))
+      row.cordons.push_back({i, "its evaluations lag behind the others'", state_.WallMs(now)});
     row.lanes.push_back({.jobs_leased = static_cast<int64_t>(load[i])});
     if (worker.gpus.contains(i)) row.lanes.back().gpu = worker.gpus.at(i);
   }

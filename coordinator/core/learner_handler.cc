@@ -29,9 +29,8 @@ bool WatchStep(Outbox& outbox, TrainingRun& run, uint64_t step, StepRollouts& ro
   const std::vector<GroupRollouts> groups = std::exchange(rollouts.by_group, {});
   const std::vector<SignalSpan>& spans = run.monitor().spans;
   if (!spans.empty() && step <= spans.back().last_step) return false;
-  const RolloutSignals signals =
-      groups.empty() ? rollouts.signals : run.task_levels.Standardize(groups);
-  if (!MonitorStep(step, rollouts, signals, run.monitor())) return false;
+  rollouts.standardized = groups.empty() ? rollouts.signals : run.task_levels.Standardize(groups);
+  if (!MonitorStep(step, rollouts, rollouts.standardized, run.monitor())) return false;
   for (const RunAlarm& alarm : run.monitor().alarms)
     if (alarm.raised_step == step)
       outbox.Warn("run_alarm", {{"run", std::to_string(run.id().value())},

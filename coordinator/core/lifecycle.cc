@@ -344,9 +344,7 @@ void Lifecycle::ReviewRuns(TimePoint now) {
   ShareServers(state_);
   for (auto next = state_.live.begin(); next != state_.live.end();) {
     TrainingRun& run = *(next++)->second;  // it may end now
-    const bool has_leases = run.awaiting_reply() + run.evaluating() >
-                            static_cast<int64_t>(state_.jobs.QueuedOf(run.id()));
-    run.stall.Observe(now, run.trained_model() && !run.paused() && has_leases);
+    run.stall.Observe(now, run.trained_model() && !run.paused() && HasLeasedEpisodes(state_, run));
     if (const auto* before = IncompleteStageBefore(run, state_.runs); before && !before->live()) {
       AbandonRun(now, run, before->state(), StageProblem(*before, state_.runs));
       continue;

@@ -91,7 +91,13 @@ std::optional<AckSteps> ResultHandler::Take(TimePoint now, Worker& worker, Steps
     worker.moved[device] = now;
     const bool validates = IsValidationGroup(plan.id.group);
     if (TrainingRun& run = state_.runs.at(plan.id.run); run.trained_model()) {
-      run.SetEvaluating(job->id, std::holds_alternative<Generation>(steps.back()));
+      const auto is_reply = [](const Step& step) {
+        return std::holds_alternative<Generation>(step);
+      };
+      run.SetEvaluating(job->id, is_reply(steps.back()));
+      if (!std::ranges::all_of(steps, is_reply)) run.verdicts.CountVerdict({worker.id, device});
+      if (is_reply(steps.back())) run.verdicts.Arrive(now, job->id, {worker.id, device});
+      state_.runs_with_new_steps.insert(run.id());
       state_.jobs.Touch(run.id());
     }
     for (const auto& step : steps)

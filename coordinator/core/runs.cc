@@ -243,6 +243,7 @@ void TrainingRun::SetEvaluating(JobId episode, bool evaluating) {
   }
   (void)SetAwaitsPreparation(episode, false);
   evaluating_.erase(episode);
+  verdicts.Leave(episode);
 }
 
 bool TrainingRun::SetAwaitsPreparation(JobId episode, bool awaits) {

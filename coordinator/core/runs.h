@@ -27,6 +27,7 @@
 #include "coordinator/core/task_shelf.h"
 #include "coordinator/core/unusable_items.h"
 #include "coordinator/core/validation_rounds.h"
+#include "coordinator/core/verdict_queue.h"
 #include "coordinator/core/version_line.h"
 #include "schema/client.h"
 #include "schema/worker.h"
@@ -209,6 +210,9 @@ class TrainingRun {
   // or its baselines built. Returns whether that is news.
   [[nodiscard]] bool SetAwaitsPreparation(JobId episode, bool awaits);
   [[nodiscard]] int64_t evaluating() const { return std::ssize(evaluating_); }
+  [[nodiscard]] bool AwaitsPreparation(JobId episode) const {
+    return awaiting_preparation_.contains(episode);
+  }
   [[nodiscard]] int64_t awaiting_reply() const {
     return running_episodes_ + validating_episodes_ - evaluating();
   }
@@ -227,8 +231,11 @@ class TrainingRun {
   ValidationRounds validation;
   TaskLevels task_levels;
   StallClock stall;
+  VerdictQueue verdicts;
   std::vector<SickReplica> sick_replicas;  // A worker has last reported these of its model.
-  bool is_being_deleted = false;           // No further change may be stored.
+  // No episode may run while that other run uses the model's servers (server_turns.h).
+  std::optional<RunId> awaits_servers_of;
+  bool is_being_deleted = false;    // No further change may be stored.
   bool start_runs_checked = false;  // The store has found no held-out task in them (start_runs.h).
 
  private:

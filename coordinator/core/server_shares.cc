@@ -7,6 +7,9 @@
 #include <utility>
 #include <vector>
 
+#include "common/model/runs/policy_kind.h"
+#include "common/model/runs/run.h"
+
 namespace warpsmith {
 namespace {
 
@@ -70,7 +73,65 @@ ServerClaim ServerClaimOf(const ClusterState& state, const TrainingRun& run) {
           .demand = wants_more ? INFINITY : static_cast<double>(run.awaiting_reply())};
 }
 
+// Returns the run's party in server_turns.h.
+RunId PartyOf(const TrainingRun& run) { return TrainsAllWeights(run.spec()) ? run.id() : RunId{}; }
+
+// `runs` sample one model. A party starts once the episodes of the others have left the workers.
+void TakeTurns(ClusterState& state, ServerTurns& turns, const std::vector<TrainingRun*>& runs) {
+  std::vector<const TrainingRun*> asking;
+  std::vector<ServerClaim> claims;
+  for (const TrainingRun* run : runs) {
+    if (!run->samples() || run->paused() || run->awaits_first_weights()) continue;
+    if (run->trains_on_conversations() && run->validation.running() == nullptr) continue;
+    asking.push_back(run);
+    claims.push_back(ServerClaimOf(state, *run));
+    claims.back().demand = INFINITY;
+  }
+  std::map<RunId, ServerTurns::Party> parties;
+  for (size_t i = 0; i < asking.size(); ++i) {
+    auto& party = parties.try_emplace(PartyOf(*asking[i]), claims[i].rank).first->second;
+    party.rank = std::min(party.rank, claims[i].rank);
+    party.share += RoomOfClaim(1, claims, i);
+    party.has_episodes |= HasLeasedEpisodes(state, *asking[i]);
+  }
+  const std::optional<RunId> turn = turns.Choose(state.now, parties);
+  std::optional<RunId> holder, leaving;
+  for (const TrainingRun* run : runs)
+    if (PartyOf(*run) == turn)
+      holder = run->id();
+    else if (HasLeasedEpisodes(state, *run))
+      leaving = run->id();
+  for (TrainingRun* run : runs) {
+    const std::optional<RunId> awaited = PartyOf(*run) == turn ? leaving : holder;
+    if (std::exchange(run->awaits_servers_of, awaited) != awaited) state.jobs.Touch(run->id());
+  }
+}
+
+// Only a model that a run needs alone has turns.
+void GiveTurns(ClusterState& state) {
+  std::map<std::string, ServerTurns> earlier = std::exchange(state.server_turns, {});
+  for (const auto& [id, run] : state.live)
+    if (PartyOf(*run) != RunId{})
+      state.server_turns.try_emplace(*run->trained_model(), earlier[*run->trained_model()]);
+  if (earlier.empty()) return;
+  std::map<std::string, std::vector<TrainingRun*>> runs_of;
+  for (const auto& [id, run] : state.live) {
+    const bool samples_model = run->trained_model() || run->spec().policy == "llm";
+    const std::string model = samples_model ? WordOf(PolicyOf(run->spec()), "model") : "";
+    if (samples_model && state.server_turns.contains(model))
+      runs_of[model].push_back(run);
+    else if (std::exchange(run->awaits_servers_of, {}))
+      state.jobs.Touch(id);
+  }
+  for (const auto& [model, runs] : runs_of) TakeTurns(state, state.server_turns.at(model), runs);
+}
+
 }  // namespace
+
+bool HasLeasedEpisodes(const ClusterState& state, const TrainingRun& run) {
+  return run.awaiting_reply() + run.evaluating() >
+         static_cast<int64_t>(state.jobs.QueuedOf(run.id()));
+}
 
 double RoomOfClaim(double room, std::span<const ServerClaim> claims, size_t own) {
   std::vector<ServerClaim> asking(claims.begin(), claims.end());
@@ -87,6 +148,7 @@ double RoomOfClaim(double room, std::span<const ServerClaim> claims, size_t own)
 }
 
 void ShareServers(ClusterState& state) {
+  GiveTurns(state);
   if (state.server_loads.empty()) return;
   int64_t evaluations = 0;
   for (const auto& [id, worker] : state.workers.all())
@@ -95,7 +157,7 @@ void ShareServers(ClusterState& state) {
   std::map<std::string, std::vector<ServerClaim>> claims;
   std::map<RunId, size_t> places;
   for (const auto& [id, run] : state.live) {
-    if (!run->trained_model() || run->awaiting_reply() <= 0) continue;
+    if (!run->trained_model() || run->awaiting_reply() <= 0 || run->awaits_servers_of) continue;
     std::vector<ServerClaim>& of_model = claims[*run->trained_model()];
     places[id] = of_model.size();
     of_model.push_back(ServerClaimOf(state, *run));
@@ -119,7 +181,9 @@ void RecordServerLoad(ClusterState& state, const ServerLoad& load) {
   ServerLoad& kept = state.server_loads[load.model];
   const uint32_t before = std::exchange(kept, load).room;
   kept.sick.resize(std::min(kept.sick.size(), kMaxSickReplicas));
-  for (SickReplica& one : kept.sick) one.why.resize(std::min(one.why.size(), kMaxSicknessBytes));
+  for (SickReplica& one : kept.sick)
+    for (std::string* text : {&one.name, &one.why})
+      text->resize(std::min(text->size(), kMaxSicknessBytes));
   if (is_new || before != load.room) ShareServers(state);
 }
 

@@ -23,7 +23,10 @@ struct ServerClaim {
 // Returns the requests that one of the claims gets if it asks for all of the room.
 [[nodiscard]] double RoomOfClaim(double room, std::span<const ServerClaim> claims, size_t own);
 
+[[nodiscard]] bool HasLeasedEpisodes(const ClusterState& state, const TrainingRun& run);
+
 // Gives every live run of a trained model its ClusterRoom, once a worker has reported that model.
+// It also applies server_turns.h.
 void ShareServers(ClusterState& state);
 
 // Stores a worker's report, and shares the servers again if their room has changed.

@@ -16,13 +16,15 @@ struct LeveledSignal {
   GroupMoments RolloutSignals::*moments;
   bool by_ratio;
   double most;
+  double least = 0;
 };
 
-constexpr std::array<LeveledSignal, 4> kLeveledSignals = {
+constexpr std::array<LeveledSignal, 5> kLeveledSignals = {
     {{&RolloutSignals::correct, true, 1},
      {&RolloutSignals::cheats, false, 1},
      {&RolloutSignals::cut_off, false, 1},
-     {&RolloutSignals::entropy, true, INFINITY}}};
+     {&RolloutSignals::entropy, true, INFINITY},
+     {&RolloutSignals::reward, false, INFINITY, -INFINITY}}};
 
 // Returns the moments of `factor * value + shift`.
 GroupMoments Transformed(const GroupMoments& of, double factor, double shift) {
@@ -56,7 +58,7 @@ GroupMoments TaskLevels::StandardizeOne(std::span<const GroupRollouts> groups,
           ? Transformed(of_known, std::max(all, kLeastLevel) / std::max(drawn, kLeastLevel), 0)
           : Transformed(of_known, 1, all - drawn);
   const double mean = MeanOfGroups(of_known);
-  return of_new += Transformed(of_known, 1, std::clamp(mean, 0.0, rule.most) - mean);
+  return of_new += Transformed(of_known, 1, std::clamp(mean, rule.least, rule.most) - mean);
 }
 
 void TaskLevels::Learn(const GroupRollouts& group) {

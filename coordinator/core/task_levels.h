@@ -3,7 +3,8 @@
 // Easy tasks rest (task_rests.h), so a run's later steps have harder tasks than its first ones. A
 // task's level is the mean of its first groups. The groups of known tasks are standardized to the
 // mean level of all known tasks: by the ratio of the levels for correctness and entropy, which
-// collapse, and by their difference for cheats and truncation, which start near 0.
+// collapse, and by their difference for the reward, and for cheats and truncation, which start
+// near 0.
 //
 // Like the rests, the levels are not stored, and a restarted coordinator learns them again.
 #pragma once
@@ -23,7 +24,7 @@ class TaskLevels {
   [[nodiscard]] RolloutSignals Standardize(std::span<const GroupRollouts> groups);
 
  private:
-  static constexpr size_t kSignals = 4;
+  static constexpr size_t kSignals = 5;
   using Levels = std::array<GroupMoments, kSignals>;
 
   [[nodiscard]] GroupMoments StandardizeOne(std::span<const GroupRollouts> groups,

@@ -72,6 +72,7 @@ std::optional<RunThroughput> ThroughputMeter::Measure(const PolicyVersion& versi
 
   RunThroughput measured;
   measured.steps = static_cast<uint32_t>(step - first_step);
+  measured.last_step = step;
   const double seconds = measured.seconds = InSeconds(end.time - begin.time);
   measured.episodes_per_s =
       static_cast<double>(end.counts.episodes - begin.counts.episodes) / seconds;

@@ -50,7 +50,8 @@ TEST_F(ThroughputMeterTest, ReportsRatesSharesAndAges) {
                            .trainer_busy = 0.5,
                            .mean_staleness = 2.5,
                            .max_staleness = 6,
-                           .bottleneck = Bottleneck::kStaleness}));
+                           .bottleneck = Bottleneck::kStaleness,
+                           .last_step = 2}));
 }
 
 TEST_F(ThroughputMeterTest, ForgetsACauseAndAnAgeThatLeftTheWindow) {

@@ -16,6 +16,7 @@ namespace {
 // A busy coordinator takes many steps in this time, and samples only once.
 constexpr Duration kSamplePeriod = std::chrono::milliseconds(10);
 constexpr Duration kSurveyPeriod = std::chrono::seconds(1);
+constexpr uint32_t kWarmUpSteps = 3;
 
 // Returns null if the run has no model servers, or if no worker has reported their load.
 const ServerLoad* ReportedLoad(const ClusterState& state, const TrainingRun& run) {
@@ -28,7 +29,7 @@ bool IsBlocked(const ClusterState& state, const TrainingRun& run) {
   const std::string tenant = TenantOf(run.claim());
   const Algorithm& algorithm = run.spec().algorithm;
   const auto* talk = state.learner.FindTalk(run.id());
-  return run.paused() || state.shares.AtCap(tenant) ||
+  return run.paused() || run.awaits_servers_of || state.shares.AtCap(tenant) ||
          state.shares.QuotaOf(tenant).evaluations < int64_t{algorithm.group} * algorithm.turns ||
          !state.redis.ok || !state.learner.alive(state.now) ||
          (talk != nullptr && !talk->waits.empty());
@@ -94,7 +95,8 @@ void ThroughputMonitor::SurveyWorkers(const ClusterState& state) {
     capacity_set |= worker.offer.sampling_credits == 0 && worker.Can(std::string(kTrainedLlm));
     int32_t index = 0;
     for (const DeviceFacts& device : worker.offer.devices)
-      if (!worker.closed.contains(index++)) ++devices[device.kind];
+      if (const int32_t own = index++; !worker.closed.contains(own) || worker.lagging.contains(own))
+        ++devices[device.kind];
   }
   for (auto& [id, monitored] : runs_) {
     const auto live = state.live.find(id);
@@ -135,6 +137,9 @@ bool ThroughputMonitor::OnReport(TrainingRun& run, CheckpointDurable& step) {
                  : monitored->second.meter.Measure(step.version, step.report,
                                                    monitored->second.evaluators);
   if (!measured) return false;
+  // The servers fill during the first steps, and drain once the budget is admitted.
+  if (measured->steps <= kWarmUpSteps || run.admitted_all())
+    measured->bottleneck = Bottleneck::kUnknown;
   measured->advice = AdviceFor(*measured, run.id(), run.spec());
   // The cluster drains during a run's last steps, so the status keeps the figures from before.
   if (run.admitted_all() && run.throughput()) return false;

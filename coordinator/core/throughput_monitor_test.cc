@@ -32,6 +32,11 @@ class ThroughputMonitorTest : public CoordinatorTest {
     checkpoint.report = {.step = step, .episodes = 4, .seconds = 0.5};
     LearnerSays("lena", checkpoint);
   }
+  void TrainBeyondWarmUp(double device_seconds) {
+    for (const uint64_t step : {1, 2, 3}) TrainStep(step, device_seconds);
+    EXPECT_EQ(Shown().advice, "");
+    TrainStep(4, device_seconds);
+  }
   RunThroughput Shown() { return StatusOf(run_).throughput.value_or(RunThroughput{}); }
 
   RunId run_;
@@ -40,8 +45,9 @@ class ThroughputMonitorTest : public CoordinatorTest {
 TEST_F(ThroughputMonitorTest, TheStatusAndTheStepsReportNameTheStalenessThatIdlesTheCluster) {
   StartRun(10);
   EXPECT_EQ(StatusOf(run_).throughput, std::nullopt);
-  TrainStep(1, 0.25);
+  TrainBeyondWarmUp(0.25);
   const RunThroughput measured = Shown();
+  EXPECT_EQ(measured.last_step, 4U);
   EXPECT_EQ(measured.episodes_per_s, 2);
   EXPECT_EQ(measured.evaluators_busy, 0.125);
   EXPECT_EQ(measured.trainer_busy, 0.25);
@@ -49,14 +55,14 @@ TEST_F(ThroughputMonitorTest, TheStatusAndTheStepsReportNameTheStalenessThatIdle
   EXPECT_EQ(measured.advice, "raise `algorithm.staleness` from 0");
   Do(ClientAsked{ClientId("client"), {1, GetHistory{.run = run_}}});
   const auto history = std::get<History>(image.Query(Done<QueryStore>().at(0)));
-  EXPECT_EQ(history.steps.at(0).throughput, measured);
+  EXPECT_EQ(history.steps.at(3).throughput, measured);
   Restart();
   EXPECT_EQ(Shown(), measured);
 }
 
 TEST_F(ThroughputMonitorTest, BusyDevicesAreTheBottleneckWhateverHoldsTheRunBack) {
   StartRun(10);
-  TrainStep(1, 1.9);
+  TrainBeyondWarmUp(1.9);
   EXPECT_EQ(Shown().bottleneck, Bottleneck::kEvaluators);
 }
 
@@ -68,9 +74,9 @@ TEST_F(ThroughputMonitorTest, ImplausibleDeviceTimeIsIgnored) {
 }
 
 TEST_F(ThroughputMonitorTest, TheStatusKeepsTheFiguresFromBeforeTheClusterDrains) {
-  StartRun(3);
-  for (const uint64_t step : {1, 2, 3}) TrainStep(step, 0.25);
-  EXPECT_LT(Shown().steps, 3);
+  StartRun(7);
+  for (uint64_t step = 1; step <= 7; ++step) TrainStep(step, 0.25);
+  EXPECT_LT(Shown().last_step, 7U);
   EXPECT_EQ(Shown().bottleneck, Bottleneck::kStaleness);
 }
 

@@ -73,6 +73,13 @@ std::string DeviceOf(const Job& job) {
   return kinds + ", because task " + task.id.value() + " has cases for no other";
 }
 
+Wait ForServers(const TrainingRun& run) {
+  return {WaitReason::kServersInUse,
+          "waits for its turn: run " + std::to_string(run.awaits_servers_of->value()) +
+              " is using the model's servers, and full training needs them alone",
+          "raise its priority, or pause the other run"};
+}
+
 }  // namespace
 
 bool PassesByItself(WaitReason reason) {
@@ -283,6 +290,7 @@ std::vector<Wait> WaitReasons::WaitsOf(TimePoint now, const TrainingRun& run) co
     AddFinishing(now, run, waits);
     return waits;
   }
+  if (run.awaits_servers_of && !run.awaits_first_weights()) waits.push_back(ForServers(run));
   if (!run.trains_on_conversations() || run.validation.running() != nullptr) AddFleet(run, waits);
   if (run.awaits_part() && run.HasNoUsableTask())
     if (const MissingPart* missing = DirectPartOfNoWorker(state_, run))
@@ -316,11 +324,10 @@ std::vector<Wait> WaitReasons::WaitsOf(TimePoint now, const TrainingRun& run) co
         {WaitReason::kStaleness, "waits for the learner to consume the accepted trajectories", ""});
   if (!waits.empty()) return waits;
   if (const auto stalled = run.stall.Stalled(now)) waits.push_back(StallOf(run, *stalled));
-  for (const auto& [index, why] : run.sick_replicas)
-    waits.push_back(
-        {WaitReason::kSickReplica,
-         "runs without replica " + std::to_string(index) + " of its model, because " + why,
-         "check that server; it returns once it answers in time"});
+  for (const auto& [name, why] : run.sick_replicas)
+    waits.push_back({WaitReason::kSickReplica,
+                     "runs without replica " + name + " of its model, because " + why,
+                     "check that server; it returns once it answers in time"});
   if (!queued && !next) return waits;
   const std::set<JobId>& ready = state_.jobs.ReadyOf(run.id());
   // A round's next group needs the same device model as its queued episodes.
@@ -341,6 +348,7 @@ std::vector<Wait> WaitReasons::WaitsOf(TimePoint now, const Job& job) const {
   if (auto wait = state_.pins.WaitOf(job, state_.runs, state_.workers)) {
     waits.push_back(*std::move(wait));
   } else if (job.episode() != nullptr) {
+    if (run->awaits_servers_of) waits.push_back(ForServers(*run));
     AddFleet(*run, waits);
   } else if (std::ranges::none_of(state_.workers.all(), [&](const auto& entry) {
                return eligibility_.KindFor(job.queue->needs(), entry.second).has_value();
@@ -367,7 +375,7 @@ bool WaitReasons::HeldBack(TimePoint now, const Job& job) const {
   return !job.promised() && std::ranges::any_of(WaitsOf(now, job), [](const Wait& wait) {
     return wait.reason == WaitReason::kStore || wait.reason == WaitReason::kPaused ||
            wait.reason == WaitReason::kCap || wait.reason == WaitReason::kBusy ||
-           wait.reason == WaitReason::kWeightsHeld;
+           wait.reason == WaitReason::kWeightsHeld || wait.reason == WaitReason::kServersInUse;
   });
 }
 

@@ -163,7 +163,8 @@ void WorkerHandler::OnWorker(TimePoint now, Worker& worker, Progress& message) {
   Job& job = *state_.jobs.Find(message.job);
   if (job.episode() == nullptr) return;
   TrainingRun& run = state_.runs.at(job.episode()->id.run);
-  if (run.paused()) outbox_.Emit(SendWorker{worker.id, RecallJob{message.job, message.fence}});
+  if (run.paused() || run.awaits_servers_of)
+    outbox_.Emit(SendWorker{worker.id, RecallJob{message.job, message.fence}});
   if (run.trained_model() && run.SetAwaitsPreparation(job.id, message.awaits_preparation))
     state_.jobs.Touch(run.id());
   if (message.extra_time <= Duration()) return;

@@ -44,6 +44,7 @@ struct Worker {
   int64_t results = 0;
   int64_t failures = 0;                       // attempts that it lost
   std::set<int32_t> closed;                   // devices that get nothing new now: they are cordoned
+  std::set<int32_t> lagging;                  // These are among them (lagging_devices.h).
   int64_t disbelieved = 0;                    // of what it said: it cannot be
   std::map<RunId, PolicyVersion> in_use;      // newest version it said it runs
   std::map<RunId, TimePoint> announced;       // when it was first told of the run's newest weights

@@ -66,8 +66,7 @@ void TellRuns(const Coordinator& core, MetricSheet& sheet) {
     if (status.throughput) AddRunThroughput(name, *status.throughput, sheet);
     AddRunRollouts(name, status, sheet);
     for (const SickReplica& sick : run.sick_replicas)
-      sheet.Add("warpsmith_run_sick_replica", 1,
-                {{"run", name}, {"replica", std::to_string(sick.index)}});
+      sheet.Add("warpsmith_run_sick_replica", 1, {{"run", name}, {"replica", sick.name}});
     uint64_t oldest = status.version.step;
     for (const auto& [worker_id, worker] : core.workers().all())
       if (const auto used = worker.in_use.find(id); used != worker.in_use.end())

@@ -759,6 +759,7 @@ export interface RolloutSignals {
   cheats: GroupMoments;
   cut_off: GroupMoments;
   entropy: GroupMoments;
+  reward: GroupMoments;
 }
 
 export interface RolloutSlice {
@@ -896,6 +897,7 @@ export interface RunThroughput {
   max_staleness: number;
   bottleneck: "unknown" | "model_servers" | "trainer" | "evaluators" | "staleness" | "batch_size" | "worker_capacity" | "model_concurrency" | "validation" | "scheduling";
   advice: string;
+  last_step: number;
 }
 
 export interface SafeguardWarning {
@@ -1044,6 +1046,7 @@ export interface StepRollouts {
   by_turn: RolloutSlice[];
   signals: RolloutSignals;
   by_group: GroupRollouts[];
+  standardized: RolloutSignals;
 }
 
 export interface StepsPage {
@@ -1296,7 +1299,7 @@ export interface Violation {
 }
 
 export interface Wait {
-  reason: "store" | "paused" | "quota" | "cap" | "worker" | "learner" | "redis" | "device" | "refused" | "silent" | "staleness" | "weights" | "back_off" | "busy" | "last_batch" | "finals" | "weights_held" | "previous_stage" | "model_loading" | "stalled" | "sick_replica";
+  reason: "store" | "paused" | "quota" | "cap" | "worker" | "learner" | "redis" | "device" | "refused" | "silent" | "staleness" | "weights" | "back_off" | "busy" | "last_batch" | "finals" | "weights_held" | "previous_stage" | "model_loading" | "stalled" | "sick_replica" | "servers_in_use";
   why: string;
   remedy: string;
 }

@@ -32,6 +32,11 @@ test("a missing measurement is a gap", () => {
   assert.deepEqual(series("Correct rate", { pass_rate: null }, { pass_rate: 0.5 }), [null, 50]);
 });
 
+test("a step of an older release has no mix-adjusted figures", () => {
+  const step = (groups: number, sum: number) => ({ rollouts: { standardized: { correct: { groups, sum } } } }) as Partial<StepReport>;
+  assert.deepEqual(series("Mix-adjusted correctness", step(0, 0), step(4, 3)), [null, 75]);
+});
+
 test("throughput is tokens per second of the step", () => {
   assert.deepEqual(series("Training throughput", { tokens: 100, seconds: 4 }), [25]);
   assert.equal(series("Training throughput", { tokens: 100, seconds: 0 }), undefined);

@@ -1,7 +1,7 @@
 // The learner's step reports as chart series.
 import { kPercentBounds, kRateAxis, kSpeedupAxis, type ValueAxis } from "./axis";
 import { compact, percentage, speedup } from "./format";
-import type { RolloutSlice, StepReport } from "./records";
+import type { GroupMoments, RolloutSlice, StepReport } from "./records";
 
 export type Values = (number | null)[];
 
@@ -27,10 +27,15 @@ const ifRewarded = (read: Read): Read => (report) => (report.rewarded_turns === 
 const ifTrained = (read: Read): Read => (report) => (report.turns === 0 ? null : read(report));
 const ifPolicyRan = (read: Read): Read => (report) => (report.entropy === 0 && report.loss === 0 ? null : read(report));
 
+const meanOfGroups = (moments: GroupMoments | undefined) => (moments?.groups ? moments.sum / moments.groups : null);
+
 // These metrics describe the kernels. The others describe the optimizer and the sampler.
 export const kKernelMetrics: Metric[] = [
   { title: "Reward", unit: "mean per turn", read: ifRewarded((report) => report.mean_reward), format: compact },
   { title: "Correct rate", unit: "% of turns", read: ifRewarded((report) => inPercent(report.pass_rate)), ...asPercentage },
+  // Easy tasks rest, so later steps have harder ones. The coordinator standardizes each step to the run's whole task mix.
+  { title: "Mix-adjusted reward", unit: "as if all tasks were drawn", read: ({ rollouts }) => meanOfGroups(rollouts?.standardized.reward), format: compact },
+  { title: "Mix-adjusted correctness", unit: "%, as if all tasks were drawn", read: ({ rollouts }) => inPercent(meanOfGroups(rollouts?.standardized.correct)), ...asPercentage },
   // A batch without a correct kernel reports a speed-up of 0, which is no measurement.
   { title: "Speed-up", unit: "screened, arithmetic mean if correct", read: (report) => report.mean_speedup || null, format: speedup, axis: kSpeedupAxis },
 ];

@@ -78,9 +78,10 @@ void ExternalClock::ReadReplies() {
 
 void ExternalClock::End(std::string_view reply) {
   std::unique_lock lock(mutex_);
-  const auto work = open_.extract(ParseWhole<uint64_t>(reply).value_or(0));
+  const std::string_view id = reply.substr(0, reply.find(' '));
+  const auto work = open_.extract(ParseWhole<uint64_t>(id).value_or(0));
   lock.unlock();
-  if (work) work.mapped()(true);
+  if (work) work.mapped()(id == reply);
 }
 
 }  // namespace warpsmith

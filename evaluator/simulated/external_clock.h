@@ -2,8 +2,8 @@
 // does that on its virtual clock (benchmarks/throughput/worker_socket.py).
 //
 // The evaluator sends the line "ID KIND DEVICE TASK" over a Unix socket for each piece of work. The
-// program replies with the line "ID" when that work has ended. It must end a device's evaluations
-// and preparations in their order of arrival.
+// program replies with the line "ID" when that work has ended, or with "ID failed". It must end a
+// device's evaluations and preparations in their order of arrival.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +23,7 @@ namespace warpsmith {
 // Thread-safe.
 class ExternalClock {
  public:
-  // The argument is false if the connection closed before the work ended.
+  // The argument is false if the work failed, or the connection closed before it ended.
   using Ended = std::function<void(bool)>;
 
   // kInvalidInput: the path is too long. kUnavailable: no program listens there.

@@ -67,6 +67,8 @@ struct GroupTotals {
   double cut_off = 0;
   double sampled_tokens = 0;
   double surprisal = 0;
+  double reward = 0;
+  bool has_learner_reward = true;
   bool has_gradient = false;
 };
 
@@ -82,6 +84,8 @@ std::map<GroupId, GroupTotals> TotalsByGroup(const RolloutTurns& turns) {
     group.cut_off += score.cut_off ? 1 : 0;
     group.sampled_tokens += static_cast<double>(score.sampled_tokens);
     group.surprisal += score.surprisal;
+    group.reward += score.reward;
+    group.has_learner_reward &= turn->has_learner_reward;
     group.has_gradient |= turn->has_advantage;
   }
   return groups;
@@ -193,6 +197,7 @@ void DescribeRollouts(const Algorithm& algorithm, std::span<const Trajectory> ba
       AddGroupValue(group.correct / group.turns, signals->correct);
       AddGroupValue(group.cheats / group.turns, signals->cheats);
       AddGroupValue(group.cut_off / group.turns, signals->cut_off);
+      if (group.has_learner_reward) AddGroupValue(group.reward / group.turns, signals->reward);
       if (group.sampled_tokens > 0)
         AddGroupValue(group.surprisal / group.sampled_tokens, signals->entropy);
     }

@@ -10,7 +10,6 @@
 #include "common/serving/core/attempts.h"
 #include "policy/agent/agent_command.h"
 #include "policy/agent/workspace_template.h"
-#include "policy/llm/core/replica_choice.h"
 
 namespace warpsmith {
 namespace {
@@ -87,9 +86,10 @@ void AgentPolicy::Listen(const Listener& listener) {
 }
 
 void AgentPolicy::Open(uint64_t episode, const Task& task, const DeviceFacts& device) {
-  std::vector<size_t> open(server_ != nullptr ? server_->replicas.size() : 1);
-  for (const auto& [id, other] : episodes_) ++open[other.replicas.front()];
-  Episode& opened = episodes_[episode] = {&task, device, RankReplicas(task.id.value(), open)};
+  std::vector<size_t> replicas = {0}, first_choices;
+  for (const auto& [id, other] : episodes_) first_choices.push_back(other.replicas.front());
+  if (sampler_) replicas = sampler_->RankReplicas(task.id, first_choices);
+  Episode& opened = episodes_[episode] = {&task, device, std::move(replicas)};
   if (starters_) opened.generated = starters_->Request(task, device);
 }
 

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <memory>
-#include <numeric>
 #include <utility>
 #include <vector>
 
@@ -42,14 +41,12 @@ ContextLength::~ContextLength() {
 }
 
 void ContextLength::AskServer() {
-  std::vector<size_t> replicas(server_.replicas.size());
-  std::iota(replicas.begin(), replicas.end(), 0);
   auto promise = std::make_shared<std::promise<ModelAnswer>>();
   lookup_ = promise->get_future();
   lookup_id_ = NextLookupId();
   failed_at_.reset();
   client_.Ask(
-      lookup_id_, server_, std::move(replicas), !is_trained_,
+      lookup_id_, server_, {}, !is_trained_,
       {.dialect = server_.dialect, .body = "", .lists_models = true},
       [promise](ModelAnswer answer, const auto&) { promise->set_value(std::move(answer)); });
   lookup_.wait_for(kFirstLookupWait);

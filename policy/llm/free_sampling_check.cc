@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <array>
-#include <condition_variable>
 #include <optional>
 #include <vector>
 
 #include "common/runtime/log.h"
+#include "common/runtime/pause.h"
 #include "common/serving/core/reply_json.h"
 #include "common/serving/core/special_tokens.h"
 #include "common/serving/http_call.h"
@@ -98,24 +98,20 @@ std::string FreeSamplingCheck::problem() const {
 }
 
 void FreeSamplingCheck::Run(const std::stop_token& stop) {
-  std::vector<Replica> unchecked = model_.replicas;
-  std::condition_variable_any stopped;
-  while (!stop.stop_requested()) {
-    std::erase_if(unchecked, [&](const Replica& replica) {
+  std::vector<Replica> checked;
+  for (Duration pause{}; Pause(stop, pause); pause = kRecheckSampling)
+    for (const Replica& replica : listed_()) {
+      if (std::ranges::count(checked, replica) > 0) continue;
       const auto free = CheckFreeSampling(model_, [&](const auto& path, const auto& body) {
         return CallServer(replica.server, path, body, stop);
       });
-      if (!free && free.error().code == ErrorCode::kUnavailable) return false;
+      if (!free && free.error().code == ErrorCode::kUnavailable) continue;
       if (free && !free->empty())
         LogWarn("free_sampling_unchecked", {{"url", replica.server.url}, {"why", *free}});
+      checked.push_back(replica);
       const std::lock_guard lock(mutex_);
       if (!free) problem_ = free.error().message;
-      return true;
-    });
-    if (unchecked.empty()) return;
-    std::unique_lock lock(mutex_);
-    stopped.wait_for(lock, stop, kRecheckSampling, [] { return false; });
-  }
+    }
 }
 
 }  // namespace warpsmith

@@ -7,10 +7,13 @@
 // shows whether the server obeys the bias at all.
 #pragma once
 
+#include <functional>
 #include <mutex>
 #include <stop_token>
 #include <string>
 #include <thread>
+#include <utility>
+#include <vector>
 
 #include "common/base/result.h"
 #include "common/serving/model_list.h"
@@ -24,13 +27,17 @@ namespace warpsmith {
 [[nodiscard]] Result<std::string> CheckFreeSampling(const ModelServer& model,
                                                     const ServerCall& call);
 
-// Runs the check on each replica, on a thread of its own, until each has answered. Thread-safe.
+// Runs the check on each replica, on a thread of its own, also on those that come later.
+// Thread-safe.
 class FreeSamplingCheck {
  public:
-  explicit FreeSamplingCheck(const ModelServer& model) : model_(model) {}
+  FreeSamplingCheck(const ModelServer& model, std::function<std::vector<Replica>()> listed)
+      : model_(model), listed_(std::move(listed)) {}
 
   // Only the first call has an effect.
   void Start();
+  // Waits for the thread, so that `listed` is not called again.
+  void Stop() { thread_ = {}; }
   // Returns "" unless a replica has failed the check.
   [[nodiscard]] std::string problem() const;
 
@@ -38,6 +45,7 @@ class FreeSamplingCheck {
   void Run(const std::stop_token& stop);
 
   const ModelServer& model_;
+  const std::function<std::vector<Replica>()> listed_;
   mutable std::mutex mutex_;
   std::string problem_;
   std::jthread thread_;

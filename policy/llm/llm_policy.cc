@@ -13,7 +13,6 @@
 #include "common/serving/core/special_tokens.h"
 #include "common/serving/core/tool_messages.h"
 #include "policy/llm/core/prompt_data.h"
-#include "policy/llm/core/replica_choice.h"
 #include "policy/llm/prompt_fit.h"
 
 namespace warpsmith {
@@ -117,12 +116,13 @@ void LlmPolicy::Open(uint64_t episode, const Task& task, const DeviceFacts& devi
   GeneratedStarters::Starter generated;
   if (starters_) generated = starters_->Request(task, device);
   const std::lock_guard lock(desk_->mutex);
-  std::vector<size_t> open(server_ ? (*server_)->replicas.size() : 1);
-  for (const auto& [id, other] : desk_->episodes) ++open[other.replicas.front()];
+  std::vector<size_t> replicas = {0}, first_choices;
+  for (const auto& [id, other] : desk_->episodes) first_choices.push_back(other.replicas.front());
+  if (sampler_) replicas = sampler_->RankReplicas(task.id, first_choices);
   Episode& opened =
       desk_->episodes[episode] = {.task = &task,
                                   .device = device,
-                                  .replicas = RankReplicas(task.id.value(), open),
+                                  .replicas = std::move(replicas),
                                   .generated = std::move(generated),
                                   .starter = shows_starter_ ? std::string_view(task.starter) : ""};
   opened.cached = std::make_shared<EpisodeCache>(!tools_.empty());

@@ -13,7 +13,9 @@
 #include "common/model/runs/set_aside.h"
 #include "common/runtime/log.h"
 #include "common/serving/http_call.h"
+#include "common/wire/json.h"
 #include "policy/llm/core/prompt_data.h"
+#include "policy/llm/side_calls.h"
 
 namespace warpsmith {
 namespace {
@@ -22,9 +24,11 @@ constexpr int kIdleMs = 60'000;  // a new question wakes the thread
 constexpr Duration kLoadPollTimeout = std::chrono::seconds(10);
 constexpr Duration kLookupTimeout = std::chrono::seconds(30);
 constexpr Duration kRecheckKvCache = std::chrono::seconds(5);  // Idle reservations expire.
-constexpr size_t kMostLoadBytes = 16 << 20;
+// vLLM's front end answers an abort at once, however slow its engine is. The replies follow.
+constexpr Duration kAbortTimeout = std::chrono::seconds(1);
+constexpr Duration kAbortedReplyTimeout = std::chrono::seconds(30);
 constexpr Duration kLongestRetryAfter = std::chrono::minutes(5);
-constexpr Duration kReviewInterval = std::chrono::milliseconds(500);
+constexpr Duration kReviewInterval = std::chrono::milliseconds(200);
 constexpr Duration kProgressReportInterval = std::chrono::seconds(5);
 // This sets the timeout of a call without a limit, and bounds the estimate of its cost.
 constexpr int64_t kUnlimitedReplyTokens = 128'000;
@@ -82,6 +86,7 @@ struct ModelClient::Question {
   size_t replica_index = 0;
   std::optional<ResponseReader> response;
   TimePoint began{}, deadline{};
+  std::optional<TimePoint> leaves_by;  // The server has been asked to abort the try.
   TimePoint* servers_last_output = nullptr;
   // These span all tries.
   std::vector<SetAsideItems> failed_tries;
@@ -98,7 +103,9 @@ struct ModelClient::Question {
     return route;
   }
   // A lookup samples nothing, so it takes no slot of a replica.
-  [[nodiscard]] bool is_lookup() const { return call.lists_models || !tokenize_request.empty(); }
+  [[nodiscard]] bool is_lookup() const {
+    return call.lists_models || !call.lookup_path.empty() || !tokenize_request.empty();
+  }
   // Sets `tokenize_request` for the next unknown word. After the last one, it finishes the body.
   void PrepareNextTry() {
     tokenize_request.clear();
@@ -114,6 +121,7 @@ struct ModelClient::Question {
   }
   [[nodiscard]] std::string Url() const {
     if (!tokenize_request.empty()) return UrlOfPath(replica->server, "/tokenize");
+    if (!call.lookup_path.empty()) return UrlOfPath(replica->server, call.lookup_path);
     if (!call.lists_models) return replica->server.url + std::string(call.dialect->path);
     return replica->server.url + (loads_model() ? "/models?load" : "/models");
   }
@@ -174,24 +182,16 @@ struct ModelClient::Question {
 };
 
 struct ModelClient::Loop {
-  struct LoadPoll {
-    const ModelServer* server = nullptr;
-    size_t replica = 0;
-    std::string received = {};
-    std::optional<HttpTransfer> transfer = {};
-  };
-
   CURLM* multi = curl_multi_init();
   std::map<CURL*, std::shared_ptr<Question>> open;
-  std::map<CURL*, std::unique_ptr<LoadPoll>> polls;
+  std::optional<SideCalls> side_calls{multi};
   TimePoint next_review{};
   std::map<const ModelServer*, TimePoint> last_output;  // It is TimePoint() before the first.
 
   ~Loop() {
     for (auto& [easy, question] : open) curl_multi_remove_handle(multi, easy);
-    for (auto& [easy, poll] : polls) curl_multi_remove_handle(multi, easy);
     open.clear();
-    polls.clear();
+    side_calls.reset();
     curl_multi_cleanup(multi);
   }
   // The questions of a run mostly have the same words, so one lookup at a time serves them all.
@@ -200,8 +200,8 @@ struct ModelClient::Loop {
       return transfer.second->call.special_tokens.get() == tokens;
     });
   }
-  void Begin(const std::shared_ptr<Question>& question, size_t replica_index);
-  void BeginPoll(const ModelServer& server, size_t replica);
+  void Begin(const std::shared_ptr<Question>& question, const ReplicaRoster& roster,
+             size_t replica_index);
   void End(CURL* easy) {
     const auto found = open.find(easy);
     curl_multi_remove_handle(multi, easy);
@@ -211,20 +211,10 @@ struct ModelClient::Loop {
   }
 };
 
-void ModelClient::Loop::BeginPoll(const ModelServer& server, size_t replica) {
-  auto poll = std::make_unique<LoadPoll>(&server, replica);
-  const HttpEndpoint& endpoint = server.replicas.at(replica).server;
-  const std::string path(FindLoadRoute(server.dialect->name)->path);
-  poll->transfer.emplace(endpoint, UrlOfPath(endpoint, path), "", kLoadPollTimeout,
-                         AppendUpTo<kMostLoadBytes>, &poll->received);
-  CURL* easy = poll->transfer->easy();
-  curl_multi_add_handle(multi, easy);
-  polls[easy] = std::move(poll);
-}
-
-void ModelClient::Loop::Begin(const std::shared_ptr<Question>& question, size_t replica_index) {
+void ModelClient::Loop::Begin(const std::shared_ptr<Question>& question,
+                              const ReplicaRoster& roster, size_t replica_index) {
   const ModelServer& server = *question->server;
-  const Replica* replica = &server.replicas.at(replica_index);
+  const Replica* replica = &roster.at(replica_index);
   if (!question->tries) question->tries.emplace(server.rules, Now());
   question->replica = replica;
   question->replica_index = replica_index;
@@ -233,6 +223,7 @@ void ModelClient::Loop::Begin(const std::shared_ptr<Question>& question, size_t 
       question->call.max_tokens, question->call.observer.hides_usage});
   question->servers_last_output = &last_output[&server];
   question->began = Now();
+  question->leaves_by.reset();
   question->deadline =
       Now() +
       (question->is_lookup() && !question->loads_model() ? kLookupTimeout : question->timeout);
@@ -268,14 +259,14 @@ ModelClient::~ModelClient() {
   thread_.join();
 }
 
-void ModelClient::Ask(uint64_t id, const ModelServer& server, std::vector<size_t> replicas,
+void ModelClient::Ask(uint64_t id, const ModelServer& server, const std::vector<size_t>& replicas,
                       bool waits_if_down, ReplicaCall call, Done done) {
   auto question = std::make_shared<Question>();
   question->server = &server;
   question->route = {.id = id,
-                     .preferred = replicas,
-                     .with_weights = std::move(replicas),
-                     .conversation = call.cached ? call.cached->conversation : std::nullopt};
+                     .conversation = call.cached ? call.cached->conversation : std::nullopt,
+                     .keeps_tokens = call.moved != nullptr};
+  if (call.moved_from) question->route.failed.push_back({*call.moved_from});
   question->waits_if_down = waits_if_down;
   if (call.max_tokens <= 0) call.max_tokens = kUnlimitedReplyTokens;
   question->timeout = server.ReplyTimeout(call.max_tokens);
@@ -285,11 +276,9 @@ void ModelClient::Ask(uint64_t id, const ModelServer& server, std::vector<size_t
   question->done = std::move(done);
   {
     const std::lock_guard lock(mutex_);
-    const bool follows_load =
-        !server.training.base.empty() && FindLoadRoute(server.dialect->name) != nullptr;
-    routers_.try_emplace(
-        &server, ReplicaPool::Options{server.replicas.size(), server.concurrency, follows_load},
-        Now());
+    Fleet& fleet = FleetOf(server);
+    fleet.has_been_asked = true;
+    question->route.preferred = question->route.with_weights = fleet.roster.InOrderOf(replicas);
     unsent_[id] = questions_[id] = std::move(question);
   }
   curl_multi_wakeup(loop_->multi);
@@ -302,7 +291,7 @@ void ModelClient::Drop(uint64_t id) {
     if (found == questions_.end()) return;
     found->second->dropped = true;
     if (const auto conversation = found->second->route.conversation)
-      routers_.at(found->second->server).pool().reservations().Release(*conversation);
+      RouterOf(*found->second).pool().reservations().Release(*conversation);
     if (unsent_.erase(id) == 0) dropped_.push_back(found->second);
     questions_.erase(found);
   }
@@ -314,28 +303,90 @@ void ModelClient::Wake() { curl_multi_wakeup(loop_->multi); }
 void ModelClient::EndEpisode(const ModelServer& server, const EpisodeCache& cache) {
   {
     const std::lock_guard lock(mutex_);
-    const auto router = routers_.find(&server);
-    if (router == routers_.end() || !cache.conversation) return;
-    router->second.pool().reservations().Release(*cache.conversation);
+    if (!cache.conversation) return;
+    FleetOf(server).router.pool().reservations().Release(*cache.conversation);
   }
   curl_multi_wakeup(loop_->multi);
 }
 
-std::optional<ServerLoad> ModelClient::LoadOf(const ModelServer& server) {
-  const std::lock_guard lock(mutex_);
-  const auto router = routers_.find(&server);
-  if (router == routers_.end()) return std::nullopt;
-  return router->second.Load(static_cast<size_t>(std::ranges::count_if(
-      unsent_, [&](const auto& unsent) { return unsent.second->server == &server; })));
+ModelClient::Fleet& ModelClient::FleetOf(const ModelServer& server) {
+  if (const auto known = fleets_.find(&server); known != fleets_.end()) return known->second;
+  const bool follows_load =
+      !server.training.base.empty() && FindLoadRoute(server.dialect->name) != nullptr;
+  Fleet fleet{ReplicaRoster(server.replicas),
+              {{server.replicas.size(), server.concurrency, follows_load}, Now()}};
+  return fleets_.emplace(&server, std::move(fleet)).first->second;
 }
 
-void ModelClient::Abandon(Question& question) {
-  question.ReadResponse(ResponseReader::TransferEnd::kAbandoned, "");
+ReplicaRouter& ModelClient::RouterOf(const Question& question) {
+  return FleetOf(*question.server).router;
+}
+
+void ModelClient::SetReplicas(const ModelServer& server, std::span<const Replica> replicas) {
+  {
+    const std::lock_guard lock(mutex_);
+    auto& [roster, router, has_been_asked] = FleetOf(server);
+    const std::vector<size_t> before = roster.listed();
+    roster.Update(replicas);
+    if (roster.listed() == before) return;
+    LogInfo("replicas_changed", {{"model", server.name}, {"replicas", replicas.size()}});
+    router.SetListed(Now(), roster.listed(), roster.size());
+    for (const auto& [id, question] : questions_)
+      if (RoutedRequest& route = question->route; question->server == &server)
+        route.preferred = route.with_weights = roster.InOrderOf(route.preferred);
+  }
+  Wake();
+}
+
+std::vector<size_t> ModelClient::ListedReplicas(const ModelServer& server,
+                                                std::span<const size_t> preferred) {
+  const std::lock_guard lock(mutex_);
+  return FleetOf(server).roster.InOrderOf(preferred);
+}
+
+std::vector<size_t> ModelClient::ReplicasInUse(const ModelServer& server) {
+  const std::lock_guard lock(mutex_);
+  auto& [roster, router, has_been_asked] = FleetOf(server);
+  std::vector<size_t> used;
+  for (size_t replica = 0; replica < roster.size(); ++replica)
+    if (router.health().is_listed(replica) || router.pool().open_requests(replica) > 0)
+      used.push_back(replica);
+  return used;
+}
+
+const Replica& ModelClient::ReplicaAt(const ModelServer& server, size_t replica) {
+  const std::lock_guard lock(mutex_);
+  return FleetOf(server).roster.at(replica);
+}
+
+std::optional<ServerLoad> ModelClient::LoadOf(const ModelServer& server) {
+  const std::lock_guard lock(mutex_);
+  auto& [roster, router, has_been_asked] = FleetOf(server);
+  if (!has_been_asked) return std::nullopt;
+  ServerLoad load = router.pool().Load(static_cast<size_t>(std::ranges::count_if(
+      unsent_, [&](const auto& unsent) { return unsent.second->server == &server; })));
+  for (const size_t replica : roster.listed())
+    if (const std::string_view why = router.Sickness(replica); !why.empty())
+      load.sick.push_back({roster.name(replica), std::string(why)});
+  return load;
+}
+
+std::optional<ModelReply> ModelClient::Abandon(Question& question) {
+  TryResult result = question.ReadResponse(ResponseReader::TransferEnd::kAbandoned, "");
   if (question.is_probe)
     EndProbe(question, std::nullopt);
   else
-    question.EndTry(routers_.at(question.server), nullptr);
+    question.EndTry(RouterOf(question), nullptr);
   loop_->End(question.transfer->easy());
+  return std::move(result.beginning);
+}
+
+bool ModelClient::EndAsMoved(Question& question, std::optional<ModelReply> beginning) {
+  if (!question.call.moved || !beginning || beginning->ids.empty()) return false;
+  questions_.erase(question.route.id);
+  moves_.emplace_back(
+      std::bind_front(question.call.moved, *std::move(beginning), question.replica_index));
+  return true;
 }
 
 void ModelClient::EndDropped() {
@@ -343,37 +394,65 @@ void ModelClient::EndDropped() {
     if (question->transfer) Abandon(*question);
 }
 
-// A moved request keeps its seed, so the move does not favor short replies.
+// A request that starts again keeps its seed, so the move does not favor short replies.
 void ModelClient::ReviewReplicas() {
   const TimePoint now = Now();
   if (now < NextReview()) return;
   loop_->next_review = now + kReviewInterval;
-  for (auto& [server, router] : routers_)
-    for (const auto& [replica, why] : router.health().Review(now))
-      LogWarn("replica_sick",
-              {{"model", server->name}, {"replica", replica}, {"why", std::string(why)}});
+  for (auto& [server, fleet] : fleets_)
+    for (const auto& [replica, why] : fleet.router.Review(now))
+      LogWarn("replica_sick", {{"model", server->name},
+                               {"replica", fleet.roster.name(replica)},
+                               {"why", std::string(why)}});
   std::vector<std::shared_ptr<Question>> leaving;
+  std::map<const Replica*, std::vector<std::shared_ptr<Question>>> aborted;
   for (const auto& [easy, question] : loop_->open) {
-    ReplicaRouter& router = routers_.at(question->server);
+    ReplicaRouter& router = RouterOf(*question);
     const size_t replica = question->replica_index;
-    if (!router.health().is_sick(replica) || question->has_streamed) continue;
-    if (question->is_probe ? router.health().IsProbeOverdue(now, replica)
-                           : router.ShouldMove(now, question->Route(), replica))
-      leaving.push_back(question);
+    if (question->has_streamed) continue;
+    if (question->leaves_by) {
+      if (now >= *question->leaves_by) leaving.push_back(question);
+    } else if (question->is_probe) {
+      if (router.health().IsProbeOverdue(now, replica)) leaving.push_back(question);
+    } else if (router.IsTroubled(replica) &&
+               router.ShouldMove(now, question->Route(), replica, question->began)) {
+      const bool aborts = !question->call.engine_id.empty() && !router.health().is_silent(replica);
+      (aborts ? aborted[question->replica] : leaving).push_back(question);
+    }
   }
+  for (auto& [replica, questions] : aborted) AbortAtServer(std::move(questions));
+  for (const std::shared_ptr<Question>& question : leaving)
+    if (!EndAsMoved(*question, Abandon(*question)) && !question->is_probe)
+      unsent_[question->route.id] = question;
+}
+
+void ModelClient::AbortAtServer(std::vector<std::shared_ptr<Question>> leaving) {
+  Json ids = Json::array();
+  const TimePoint asked = Now();
   for (const std::shared_ptr<Question>& question : leaving) {
-    Abandon(*question);
-    if (!question->is_probe) unsent_[question->route.id] = question;
+    ids.push_back(question->call.engine_id);
+    question->leaves_by = asked + kAbortedReplyTimeout;
   }
+  const HttpEndpoint& endpoint = leaving.front()->replica->server;
+  loop_->side_calls->Start(
+      endpoint, "/abort_requests", JsonLine(Json{{"request_ids", ids}}), kAbortTimeout,
+      [this, asked, leaving = std::move(leaving)](const std::optional<HttpResponse>& response) {
+        if (response && KindOfStatus(response->status) == TryEnd::Kind::kReplied) return;
+        for (const std::shared_ptr<Question>& question : leaving)
+          if (question->leaves_by) question->leaves_by = asked;
+        loop_->next_review = asked;
+      });
 }
 
 TimePoint ModelClient::NextReview() const {
-  const auto has_peers = [](const auto& one) { return one.second->server->replicas.size() > 1; };
+  const auto has_peers = [&](const auto& one) {
+    return fleets_.at(one.second->server).roster.size() > 1;
+  };
   return std::ranges::any_of(loop_->open, has_peers) ? loop_->next_review : TimePoint::max();
 }
 
 void ModelClient::StartProbe(TimePoint now, const Question& model) {
-  const auto replica = routers_.at(model.server).health().StartProbe(now);
+  const auto replica = RouterOf(model).health().StartProbe(now);
   if (!replica) return;
   auto probe = std::make_shared<Question>();
   probe->server = model.server;
@@ -385,27 +464,29 @@ void ModelClient::StartProbe(TimePoint now, const Question& model) {
                  .bill = model.call.bill,
                  .weights = model.call.weights};
   probe->timeout = model.timeout;
-  loop_->Begin(probe, *replica);
+  loop_->Begin(probe, FleetOf(*model.server).roster, *replica);
 }
 
 void ModelClient::EndProbe(const Question& probe, const std::optional<ModelReply>& reply) {
   std::optional<TimedReply> timed;
   if (reply) timed = {Now() - probe.began, reply->tokens};
-  if (routers_.at(probe.server).health().ProbeEnded(Now(), probe.replica_index, timed))
-    LogInfo("replica_recovered", {{"model", probe.server->name}, {"replica", probe.replica_index}});
+  if (RouterOf(probe).health().ProbeEnded(Now(), probe.replica_index, timed))
+    LogInfo("replica_recovered",
+            {{"model", probe.server->name},
+             {"replica", FleetOf(*probe.server).roster.name(probe.replica_index)}});
 }
 
 ReplicaRouter::Choice ModelClient::StartQuestion(TimePoint now,
                                                  const std::shared_ptr<Question>& question) {
   question->PrepareNextTry();
-  ReplicaRouter& router = routers_.at(question->server);
+  ReplicaRouter& router = RouterOf(*question);
   const SpecialTokens* tokens = question->call.special_tokens.get();
   if (question->is_lookup() && tokens != nullptr && loop_->IsLookingUpWord(tokens)) return {};
   const ReplicaRouter::Choice choice =
       question->is_lookup() ? ReplicaRouter::Choice{router.ForLookup(now, question->Route())}
                             : router.Start(now, question->Route());
   if (!choice.replica) return choice;
-  loop_->Begin(question, *choice.replica);
+  loop_->Begin(question, FleetOf(*question->server).roster, *choice.replica);
   if (!question->is_lookup()) StartProbe(now, *question);
   return choice;
 }
@@ -422,8 +503,8 @@ TimePoint ModelClient::StartQuestions() {
     return choice.replica.has_value();
   });
   // Conversations wait in the order of their age, so one that was passed over may be next now.
-  for (auto& [server, router] : routers_)
-    if (router.pool().reservations().has_waiting())
+  for (auto& [server, fleet] : fleets_)
+    if (fleet.router.pool().reservations().has_waiting())
       next = std::min(next, started > 0 ? now : now + kRecheckKvCache);
   return next;
 }
@@ -431,38 +512,39 @@ TimePoint ModelClient::StartQuestions() {
 TimePoint ModelClient::StartPolls() {
   const TimePoint now = Now();
   TimePoint next = TimePoint::max();
-  for (auto& [server, router] : routers_) {
-    ReplicaPool& pool = router.pool();
-    for (size_t replica = 0; replica < server->replicas.size(); ++replica) {
+  for (auto& [server, fleet] : fleets_) {
+    ReplicaPool& pool = fleet.router.pool();
+    for (const size_t replica : fleet.roster.listed()) {
       if (const TimePoint due = pool.PollDue(replica).value_or(TimePoint::max()); due > now) {
         next = std::min(next, due);
         continue;
       }
       pool.PollStarted(now, replica);
-      loop_->BeginPoll(*server, replica);
+      fleet.router.health().PollStarted(now, replica);
+      loop_->side_calls->Start(
+          fleet.roster.at(replica).server, std::string(FindLoadRoute(server->dialect->name)->path),
+          "", kLoadPollTimeout,
+          std::bind_front(&ModelClient::EndPoll, this, std::cref(*server), replica));
     }
   }
   return next;
 }
 
-void ModelClient::EndPoll(void* easy, bool answered) {
-  const std::unique_ptr<Loop::LoadPoll> poll = std::move(loop_->polls.extract(easy).mapped());
-  curl_multi_remove_handle(loop_->multi, easy);
-  ReplicaRouter& router = routers_.at(poll->server);
-  router.health().Polled(Now(), poll->replica, answered);
+void ModelClient::EndPoll(const ModelServer& server, size_t replica,
+                          const std::optional<HttpResponse>& response) {
+  auto& [roster, router, has_been_asked] = FleetOf(server);
+  router.health().Polled(replica, response.has_value());
   ReplicaPool& pool = router.pool();
-  long status = 0;
-  curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
-  if (!answered || KindOfStatus(static_cast<int>(status)) == TryEnd::Kind::kAway)
-    return pool.PollFailed(poll->replica);
-  const LoadRoute& route = *FindLoadRoute(poll->server->dialect->name);
-  if (const std::optional<LoadReading> reading = ReadLoad(route, poll->received))
-    return pool.Polled(poll->replica, *reading);
-  if (pool.ReportsNoLoad(poll->replica))
-    LogInfo("server_load_unknown", {{"model", poll->server->name},
-                                    {"replica", poll->replica},
+  if (!response || KindOfStatus(response->status) == TryEnd::Kind::kAway)
+    return pool.PollFailed(replica);
+  const LoadRoute& route = *FindLoadRoute(server.dialect->name);
+  if (const std::optional<LoadReading> reading = ReadLoad(route, response->body))
+    return pool.Polled(replica, *reading);
+  if (pool.ReportsNoLoad(replica))
+    LogInfo("server_load_unknown", {{"model", server.name},
+                                    {"replica", roster.name(replica)},
                                     {"route", std::string(route.path)},
-                                    {"status", status}});
+                                    {"status", response->status}});
 }
 
 void ModelClient::EndWordLookup(const std::shared_ptr<Question>& question,
@@ -518,13 +600,19 @@ void ModelClient::EndTransfer(void* easy, ResponseReader::TransferEnd transfer,
   AfterTry after;
   {
     const std::lock_guard lock(mutex_);
-    ReplicaRouter& router = routers_.at(&server);
-    question->EndTry(router, result.reply ? &*result.reply : nullptr);
+    ReplicaRouter& router = RouterOf(*question);
+    const bool is_aborted = result.reply && result.reply->fault == SetAsideReason::kAbortedReply;
+    question->EndTry(router, result.reply && !is_aborted ? &*result.reply : nullptr);
     const size_t replica = question->replica_index;
     if (away) router.Unavailable(Now(), replica);
     const bool broke = end.kind == TryEnd::Kind::kBroken;
     if (broke) question->route.failed.push_back({replica, question->began});
-    if (question->dropped) return;
+    if (question->dropped || EndAsMoved(*question, is_aborted ? result.reply : result.beginning))
+      return;
+    if (is_aborted && question->leaves_by) {
+      unsent_[question->route.id] = question;
+      return;
+    }
     const bool fails_over =
         (away || broke) && router.CanFailOver(Now(), question->Route(), replica);
     after = question->tries->After(Now(), end,
@@ -569,13 +657,14 @@ TimePoint ModelClient::EndSilentTries() {
   for (CURL* easy : silent)
     EndTransfer(easy, ResponseReader::TransferEnd::kTimedOut,
                 curl_easy_strerror(CURLE_OPERATION_TIMEDOUT));
-  return next;
+  return silent.empty() ? next : now;
 }
 
 void ModelClient::Run() {
   Loop& loop = *loop_;
   for (;;) {
     TimePoint next = Now() + std::chrono::milliseconds(kIdleMs);
+    std::vector<std::function<void()>> moves;
     {
       const std::lock_guard lock(mutex_);
       if (stopping_) break;
@@ -584,7 +673,9 @@ void ModelClient::Run() {
       next = std::min(next, StartQuestions());
       next = std::min(next, NextReview());
       next = std::min(next, StartPolls());
+      moves.swap(moves_);
     }
+    for (const auto& move : moves) move();
     int running = 0, left = 0;
     curl_multi_perform(loop.multi, &running);
     bool ended_any = false;
@@ -593,9 +684,9 @@ void ModelClient::Run() {
       ended_any = true;
       CURL* easy = message->easy_handle;
       const CURLcode code = message->data.result;
-      if (loop.polls.contains(easy)) {
+      if (loop.side_calls->Has(easy)) {
         const std::lock_guard lock(mutex_);
-        EndPoll(easy, code == CURLE_OK);
+        loop.side_calls->End(easy, code == CURLE_OK);
         continue;
       }
       using TransferEnd = ResponseReader::TransferEnd;

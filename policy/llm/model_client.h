@@ -11,14 +11,17 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <span>
 #include <string>
 #include <thread>
 #include <variant>
 #include <vector>
 
 #include "common/serving/core/special_tokens.h"
+#include "common/serving/http_call.h"
 #include "common/serving/model_list.h"
 #include "policy/llm/bill.h"
+#include "policy/llm/core/replica_roster.h"
 #include "policy/llm/core/replica_router.h"
 #include "policy/llm/response_reader.h"
 #include "policy/llm/served_weights.h"
@@ -84,6 +87,12 @@ struct ReplicaCall {
   std::function<void()> progressed = {};
   // If it is set, the call goes only to the replicas that serve these weights, while there are any.
   std::shared_ptr<const ServedWeights> weights = {};
+  std::string lookup_path = {};  // If it is set, `body` goes there, and is answered as a list is.
+  // If this is set, a reply that leaves its replica keeps its tokens. The function then takes the
+  // place of `Done`. The tokens come from the stream, or else from an abort of `engine_id`.
+  std::function<void(ModelReply beginning, size_t from)> moved = {};
+  std::string engine_id = {};
+  std::optional<size_t> moved_from = {};  // The call avoids this replica.
 };
 
 class ModelClient {
@@ -95,23 +104,37 @@ class ModelClient {
   ModelClient();
   ~ModelClient();  // drops all that is open
 
-  // `server` outlives the question. `replicas` are indices into its replicas, at least one, in
-  // order of preference. Unless `waits_if_down`, the answer is NoModel as soon as none of them
+  // `server` outlives the question. `replicas` are the numbers of those that it prefers, in that
+  // order. Unless `waits_if_down`, the answer is NoModel as soon as none of them
   // accepts a connection. Thread-safe, as Drop.
-  void Ask(uint64_t id, const ModelServer& server, std::vector<size_t> replicas, bool waits_if_down,
-           ReplicaCall call, Done done);
+  void Ask(uint64_t id, const ModelServer& server, const std::vector<size_t>& replicas,
+           bool waits_if_down, ReplicaCall call, Done done);
   // Its answer is not called once this has returned, unless it is being called just now.
   void Drop(uint64_t id);
   // Starts the questions that can start because a replica has loaded weights. Thread-safe.
   void Wake();
   // Frees the episode's room in the server's KV cache. Thread-safe.
   void EndEpisode(const ModelServer& server, const EpisodeCache& cache);
+  // Takes the replicas that the model list has now. These four are thread-safe, and
+  // replica_roster.h explains the numbers.
+  void SetReplicas(const ModelServer& server, std::span<const Replica> replicas);
+  // Returns the listed replicas, those of `preferred` first.
+  [[nodiscard]] std::vector<size_t> ListedReplicas(const ModelServer& server,
+                                                   std::span<const size_t> preferred = {});
+  // Returns the listed replicas, and those that still have a request.
+  [[nodiscard]] std::vector<size_t> ReplicasInUse(const ModelServer& server);
+  [[nodiscard]] const Replica& ReplicaAt(const ModelServer& server, size_t replica);
   // Returns nothing before the server's first question. Thread-safe.
   [[nodiscard]] std::optional<ServerLoad> LoadOf(const ModelServer& server);
 
  private:
   struct Question;
   struct Loop;
+  struct Fleet {
+    ReplicaRoster roster;
+    ReplicaRouter router;
+    bool has_been_asked = false;
+  };
 
   void Run();
   void EndTransfer(void* easy, ResponseReader::TransferEnd transfer, const std::string& why);
@@ -122,13 +145,20 @@ class ModelClient {
   TimePoint StartPolls();
   [[nodiscard]] ReplicaRouter::Choice StartQuestion(TimePoint now,
                                                     const std::shared_ptr<Question>& question);
+  [[nodiscard]] Fleet& FleetOf(const ModelServer& server);
+  [[nodiscard]] ReplicaRouter& RouterOf(const Question& question);
   void ReviewReplicas();
+  void AbortAtServer(std::vector<std::shared_ptr<Question>> leaving);
+  // Returns whether the question ends with these tokens, to go on as another.
+  bool EndAsMoved(Question& question, std::optional<ModelReply> beginning);
   [[nodiscard]] TimePoint NextReview() const;
   void StartProbe(TimePoint now, const Question& model);
   void EndProbe(const Question& probe, const std::optional<ModelReply>& reply);
-  void Abandon(Question& question);
+  // Returns the tokens that the try has streamed.
+  std::optional<ModelReply> Abandon(Question& question);
   void EndDropped();
-  void EndPoll(void* easy, bool answered);
+  void EndPoll(const ModelServer& server, size_t replica,
+               const std::optional<HttpResponse>& response);
   void EndWordLookup(const std::shared_ptr<Question>& question, const std::string& response);
 
   std::mutex mutex_;  // guards what follows
@@ -136,7 +166,8 @@ class ModelClient {
   std::map<uint64_t, std::shared_ptr<Question>> questions_;
   std::map<uint64_t, std::shared_ptr<Question>> unsent_;  // These are in the order they came.
   std::vector<std::shared_ptr<Question>> dropped_;
-  std::map<const ModelServer*, ReplicaRouter> routers_;
+  std::vector<std::function<void()>> moves_;  // The thread calls these without the lock.
+  std::map<const ModelServer*, Fleet> fleets_;
 
   std::unique_ptr<Loop> loop_;
   std::thread thread_;

@@ -125,6 +125,21 @@ TEST_F(ModelClientTest, AnEpisodeLeavesAFullReplicaAndStaysAtTheNewOne) {
   EXPECT_EQ(Load().slots, 2U * kInitialSlots);
 }
 
+TEST_F(ModelClientTest, ARemovedReplicaFinishesItsRequestAndGetsNoOther) {
+  HeldServer removed;
+  HeldServer added;
+  model_.replicas = {removed.AsReplica()};
+  Ask({0});
+  removed.AwaitRequests(1);
+  client_.SetReplicas(model_, std::vector{added.AsReplica()});
+  Ask({0});
+  added.AwaitRequests(1);
+  EXPECT_EQ(Load().replicas, 1U);
+  EXPECT_THAT(client_.ReplicasInUse(model_), testing::ElementsAre(0, 1));
+  Reply(removed);
+  EXPECT_THAT(client_.ReplicasInUse(model_), testing::ElementsAre(1));
+}
+
 TEST_F(ModelClientTest, APausedReplicaKeepsItsRequestAndCausesNoBackoff) {
   HeldServer paused;
   HeldServer other;

@@ -1,5 +1,7 @@
 #include "policy/llm/model_room.h"
 
+#include <utility>
+
 #include "common/model/runs/policy_kind.h"
 #include "common/runtime/log.h"
 #include "common/runtime/pause.h"
@@ -9,6 +11,16 @@ namespace warpsmith {
 namespace {
 
 constexpr Duration kCheckpointPoll = std::chrono::seconds(2);
+constexpr Duration kModelListPoll = std::chrono::seconds(2);
+
+// An entry that now names another model must not serve the runs of the earlier one. Embedded
+// servers and the updaters of `checkpoints` start only once.
+bool IsSameModel(const ModelServer& started, const ModelServer& edited) {
+  return !started.embedded && !edited.embedded && started.checkpoints.empty() &&
+         started.dialect == edited.dialect && started.model == edited.model &&
+         started.training.base == edited.training.base &&
+         started.replicas.front().puller.url.empty() == edited.replicas.front().puller.url.empty();
+}
 
 // The replicas take turns, so that the others keep sampling during an update.
 void FollowCheckpoints(const std::vector<WeightUpdates*>& replicas, const std::stop_token& stop) {
@@ -26,6 +38,10 @@ ModelRoom::ModelRoom(const std::string& models_file, int devices)
     LogError("models_unusable", {{"why", models_.error().message}});
     return;
   }
+  if (!models_->empty())
+    threads_.emplace_back([this, models_file, devices](const std::stop_token& stop) {
+      FollowReplicas(models_file, devices, stop);
+    });
   for (const auto& [name, server] : *models_) {
     if (server.checkpoints.empty()) continue;
     std::stop_source stopping;
@@ -44,6 +60,26 @@ ModelRoom::ModelRoom(const std::string& models_file, int devices)
       const std::stop_callback forward(stop, [&] { stopping.request_stop(); });
       FollowCheckpoints(own, stop);
     });
+  }
+}
+
+// A list that is being edited, or a host without an address, leaves the replicas as they are.
+void ModelRoom::FollowReplicas(const std::string& models_file, int devices,
+                               const std::stop_token& stop) {
+  std::string logged;
+  while (Pause(stop, kModelListPoll)) {
+    const Result<ModelList> edited = LoadModels(models_file, {.devices = devices});
+    const std::string problem = edited ? "" : edited.error().message;
+    if (std::exchange(logged, problem) != problem && !edited)
+      LogWarn("model_list_ignored", {{"why", problem}});
+    if (!edited) continue;
+    for (const auto& [name, server] : *models_) {
+      const auto found = edited->find(name);
+      if (found == edited->end() || !IsSameModel(server, found->second)) continue;
+      const std::vector<Replica>& replicas = found->second.replicas;
+      if (!found->second.discovers || !replicas.front().server.address.empty())
+        client_.SetReplicas(server, replicas);
+    }
   }
 }
 

@@ -1,5 +1,6 @@
-// What the language-model policies of all runs in one worker share: the model list, the HTTP client
-// and the threads that load other trainers' checkpoints. It outlives the policies.
+// What the language-model policies of all runs in one worker share: the model list, the HTTP
+// client, and the threads that follow the list's replicas and load other trainers' checkpoints. It
+// outlives the policies.
 #pragma once
 
 #include <map>
@@ -32,11 +33,13 @@ class ModelRoom {
   [[nodiscard]] std::string UpdateFailure(const ModelServer& server) const;
 
  private:
+  void FollowReplicas(const std::string& models_file, int devices, const std::stop_token& stop);
+
   Result<ModelList> models_;
   Result<AgentList> agents_;
   ModelClient client_;
   std::multimap<const ModelServer*, std::unique_ptr<WeightUpdates>> updates_;  // one per replica
-  std::vector<std::jthread> threads_;  // one per model with checkpoints
+  std::vector<std::jthread> threads_;
 };
 
 }  // namespace warpsmith

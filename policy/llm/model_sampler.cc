@@ -17,6 +17,8 @@
 #include "common/serving/core/weights_name.h"
 #include "common/serving/http_call.h"
 #include "common/wire/json.h"
+#include "policy/llm/core/moved_reply.h"
+#include "policy/llm/core/replica_choice.h"
 #include "policy/llm/free_sampling_check.h"
 
 namespace warpsmith {
@@ -56,10 +58,10 @@ std::optional<RunId> TrainingRunOf(const ModelAnswer& answer) {
   return named ? std::optional(named->run) : std::nullopt;
 }
 
-Status PushTo(const ModelServer& server, uint64_t sender, size_t replica,
+Status PushTo(const ModelServer& server, ModelClient& client, uint64_t sender, size_t replica,
               const WeightsAnnouncement& weights, const std::vector<uint64_t>& steps_in_use,
               const std::stop_token& stop) {
-  const HttpEndpoint& puller = server.replicas[replica].puller;
+  const HttpEndpoint& puller = client.ReplicaAt(server, replica).puller;
   Json body = ToJson(weights);
   body["steps_in_use"] = steps_in_use;
   body["sender"] = std::to_string(sender);
@@ -138,7 +140,12 @@ void AdviseStreaming(ModelAnswer& answer) {
   advise(std::get_if<NoModel>(&answer));
 }
 
-StreamSupport StreamSupportOf(const ModelAnswer& answer) {
+StreamSupport StreamSupportOf(const ModelAnswer& answer, bool needs_ids) {
+  if (const auto* reply = std::get_if<ModelReply>(&answer))
+    return needs_ids && reply->ids.empty() && reply->disbelieved.empty() &&
+                   reply->stop != GenerationStop::kInterrupted
+               ? StreamSupport::kNone
+               : StreamSupport::kWithUsage;
   if (const auto* lost = std::get_if<LostReply>(&answer))
     return StreamSupportShownBy(lost->status, lost->body);
   const auto* none = std::get_if<NoModel>(&answer);
@@ -200,6 +207,9 @@ struct ModelSampler::Pending {
   std::optional<WeightsAnnouncement> weights = {};  // that it was sent for
   PushedWeights::Pin pin = {};                      // keeps those weights loaded
   int resends = 0;                                  // because a server lacked those weights
+  MovedReply beginning = {};
+  std::optional<size_t> moved_from = {};
+  bool may_move = true;  // It is false once a moved reply could not be finished.
 };
 
 struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
@@ -220,11 +230,12 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
     std::unique_lock lock(mutex);
     Request& request = pending.request;
     if (!open.contains(request.id)) return;
-    std::vector<size_t> replicas = request.replicas;
+    const std::vector<size_t> replicas = client.ListedReplicas(server, request.replicas);
     if (weights != nullptr) {
       PushedWeights* followed = request.exact_version ? FollowValidated(request.oldest) : weights;
       if (followed == nullptr) return waiting.push_back(std::move(pending));
       PushedWeights& pushed = *followed;
+      UseReplicas(pushed, replicas);
       if (recheck) pushed.Recheck();
       pushed.KeepAlive();
       auto route = pushed.RouteFor(
@@ -241,27 +252,97 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
       pending.weights = std::move(route->weights);
       pending.pin = std::move(route->pin);
     }
+    ReplicaCall call = CallFor(pending, replicas.size() > 1);
+    client.Ask(request.id, server, replicas, !is_trained, std::move(call),
+               [self = shared_from_this(), pending](ModelAnswer answer, const auto& failed_tries) {
+                 self->Answered(pending, std::move(answer), failed_tries);
+               });
+  }
+
+  // The list may change between two calls to the client, so `listed` need not be in use any more.
+  void UseReplicas(PushedWeights& pushed, std::span<const size_t> listed) const {
+    std::vector<size_t> used = client.ReplicasInUse(server);
+    used.insert(used.end(), listed.begin(), listed.end());
+    pushed.SetReplicas(used);
+  }
+
+  // An adapter names the version of all its tokens, so a stream can be cut anywhere. vLLM names the
+  // versions of full weights only at a reply's end, which an abort brings about.
+  ReplicaCall CallFor(Pending& pending, bool has_other_replicas) {
+    const Request& request = pending.request;
+    ModelRequest& prompt = pending.request.prompt;
     const Dialect* dialect = request.dialect != nullptr ? request.dialect : server.dialect;
     pending.streaming = std::max(pending.streaming, streaming.load());
-    request.prompt.streams &= pending.streaming != StreamSupport::kNone;
-    request.prompt.asks_for_usage = pending.streaming == StreamSupport::kWithUsage;
-    ReplicaCall call{dialect,
-                     WriteRequest(*dialect, request.prompt),
-                     request.prompt.max_tokens,
-                     request.headers,
-                     request.observer,
+    const bool may_move = is_trained && has_other_replicas && pending.may_move &&
+                          server.training.server == "vllm" && CanContinueElsewhere(prompt);
+    if (is_trained)
+      prompt.streams =
+          may_move && !prompt.names_weights && pending.streaming == StreamSupport::kWithUsage;
+    prompt.streams &= pending.streaming != StreamSupport::kNone;
+    prompt.asks_for_usage = pending.streaming == StreamSupport::kWithUsage;
+    prompt.id = may_move && prompt.names_weights ? fmt::format("{:016x}", SecretSeed()) : "";
+    ReplicaCall call{dialect,       "", prompt.max_tokens, request.headers, request.observer,
                      request.cached};
+    if (pending.beginning.empty()) {
+      call.body = WriteRequest(*dialect, prompt);
+    } else {
+      call.body = pending.beginning.ContinuationRequest(*dialect, prompt);
+      call.dialect = FindDialect("completions");
+    }
     // The embedded server keeps a message's text as text by itself.
-    if (server.training.server != "embedded" && dialect->api != ModelApi::kCompletions)
+    if (server.training.server != "embedded" && call.dialect->api != ModelApi::kCompletions)
       call.special_tokens = special_tokens;
     call.weights = pending.pin;
     call.bill = request.bill;
     call.progressed = [to = listener, id = request.id] {
       to->Call(&Policy::Listener::progressed, id);
     };
-    client.Ask(request.id, server, std::move(replicas), !is_trained, std::move(call),
-               [self = shared_from_this(), pending](ModelAnswer answer, const auto& failed_tries) {
-                 self->Answered(pending, std::move(answer), failed_tries);
+    call.moved_from = pending.moved_from;
+    if (!prompt.id.empty()) call.engine_id = EngineRequestId(call.dialect->api, prompt.id);
+    if (may_move && (prompt.streams || prompt.names_weights))
+      call.moved = std::bind_front(&Requests::Moved, shared_from_this(), pending);
+    return call;
+  }
+
+  void Moved(Pending pending, const ModelReply& part, size_t from) {
+    if (!pending.beginning.Append(part, SampledVersions(part, *pending.weights)))
+      return StartAgain(std::move(pending));
+    LogInfo("reply_moved", {{"model", server.name}, {"tokens", part.ids.size()}});
+    pending.moved_from = from;
+    Request& request = pending.request;
+    if (!request.exact_version)
+      request.oldest = std::max(request.oldest, pending.beginning.versions().back().version);
+    Dispatch(std::move(pending), false);
+  }
+
+  // The request keeps its seed, so this does not favor short replies.
+  void StartAgain(Pending pending) {
+    pending.beginning = {};
+    pending.may_move = false;
+    Dispatch(std::move(pending), false);
+  }
+
+  // Takes the last part of a moved reply, and asks for the text of all parts.
+  void FinishMoved(Pending pending, Sample sample) {
+    const auto* last = std::get_if<ModelReply>(&sample.answer);
+    if (last == nullptr || !pending.beginning.Append(*last, sample.versions))
+      return StartAgain(std::move(pending));
+    const std::lock_guard lock(mutex);
+    if (!open.contains(pending.request.id)) return;
+    client.Ask(pending.request.id, server, pending.request.replicas, false,
+               {.dialect = server.dialect,
+                .body = pending.beginning.DetokenizeRequest(),
+                .weights = pending.pin,
+                .lookup_path = "/detokenize",
+                .moved_from = pending.moved_from},
+               [self = shared_from_this(), pending, sample](const ModelAnswer& answer,
+                                                            const auto&) mutable {
+                 const auto* response = std::get_if<ModelReply>(&answer);
+                 auto whole = response ? pending.beginning.Whole(response->body) : std::nullopt;
+                 if (!whole) return self->StartAgain(std::move(pending));
+                 sample.answer = *std::move(whole);
+                 sample.versions = pending.beginning.versions();
+                 self->Finish(pending, std::move(sample));
                });
   }
 
@@ -289,7 +370,7 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
   void Answered(Pending pending, ModelAnswer answer, std::span<const SetAsideItems> failed_tries) {
     for (const SetAsideItems& items : failed_tries) AddSetAside(items, pending.failed_tries);
     const bool streamed = AsksForStream(pending.request.prompt);
-    if (const StreamSupport shown = StreamSupportOf(answer);
+    if (const StreamSupport shown = StreamSupportOf(answer, is_trained);
         streamed && shown > pending.streaming) {
       pending.streaming = shown;
       return Dispatch(std::move(pending), false);
@@ -313,6 +394,8 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
           "own, or restart the server",
           other_run->value())};
     if (is_trained ? sample.versions.empty() : other_run && pending.weights) {
+      // A server without the Completions API answers like one that lacks the adapter.
+      if (pending.resends > 0 && !pending.beginning.empty()) return StartAgain(std::move(pending));
       if (++pending.resends <= kMostResends) return Dispatch(std::move(pending), true);
       return Finish(pending, Fail(ErrorCode::kUnavailable,
                                   fmt::format("the server of model {} does not serve {}, although "
@@ -320,6 +403,7 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
                                               "check that `url` and `puller` name the same server",
                                               server.name, DescribeWeights(*pending.weights))));
     }
+    if (!pending.beginning.empty()) return FinishMoved(std::move(pending), std::move(sample));
     Finish(pending, std::move(sample));
   }
 
@@ -335,7 +419,12 @@ struct ModelSampler::Requests : std::enable_shared_from_this<Requests> {
   const std::shared_ptr<SpecialTokens> special_tokens = std::make_shared<SpecialTokens>();
   const bool is_trained;
   const std::shared_ptr<SharedListener> listener = std::make_shared<SharedListener>();
-  FreeSamplingCheck sampling_check{server};
+  FreeSamplingCheck sampling_check{server, [this] {
+                                     std::vector<Replica> listed;
+                                     for (const size_t replica : client.ListedReplicas(server))
+                                       listed.push_back(client.ReplicaAt(server, replica));
+                                     return listed;
+                                   }};
   std::atomic<StreamSupport> streaming = StreamSupport::kWithUsage;
   std::mutex mutex;                  // guards what follows
   PushedWeights* weights = nullptr;  // It is valid while any request is open.
@@ -364,9 +453,9 @@ ModelSampler::ModelSampler(const PolicySpec& spec, const ModelServer& server, Mo
       requests_(std::make_shared<Requests>(server, client, is_trained_)) {
   if (server.replicas.front().puller.url.empty()) return;
   const auto start = [&](std::optional<PushedWeights>& weights) {
-    return &weights.emplace(server.replicas.size(),
-                            std::bind_front(PushTo, std::cref(server), SecretSeed()),
-                            [requests = requests_] { requests->DispatchWaiting(); });
+    return &weights.emplace(
+        std::bind_front(PushTo, std::cref(server), std::ref(client), SecretSeed()),
+        [requests = requests_] { requests->DispatchWaiting(); });
   };
   requests_->weights = start(weights_);
   if (is_trained_)
@@ -377,6 +466,8 @@ ModelSampler::ModelSampler(const PolicySpec& spec, const ModelServer& server, Mo
 
 ModelSampler::~ModelSampler() {
   Listen({});
+  // The client may destroy `requests_` under its lock, which the check's thread takes too.
+  requests_->sampling_check.Stop();
   const std::lock_guard lock(requests_->mutex);
   for (const auto& [id, exact] : std::exchange(requests_->open, {})) requests_->client.Drop(id);
   requests_->waiting.clear();
@@ -402,6 +493,12 @@ std::shared_ptr<Bill> ModelSampler::NewBill() const {
       [to = requests_->listener, is_trained = is_trained_](const Spending& rest) {
         if (!is_trained) to->Call(&Policy::Listener::unrecorded, rest);
       });
+}
+
+std::vector<size_t> ModelSampler::RankReplicas(const TaskId& task,
+                                               std::span<const size_t> first_choices) const {
+  return RankListedReplicas(task.value(), requests_->client.ListedReplicas(requests_->server),
+                            first_choices);
 }
 
 void ModelSampler::Send(Request request, Done done) {
@@ -441,11 +538,15 @@ void ModelSampler::Follow(const WeightsAnnouncement& weights) {
 void ModelSampler::KeepAlive() {
   const std::lock_guard lock(requests_->mutex);
   if (!weights_ || requests_->open.empty()) return;
-  weights_->KeepAlive();
+  const auto keep_alive = [&](PushedWeights& pushed) {
+    requests_->UseReplicas(pushed, {});
+    pushed.KeepAlive();
+  };
+  keep_alive(*weights_);
   for (const Requests::RoundWeights& round : requests_->rounds)
     if (round.followed &&
         std::ranges::count(std::views::values(requests_->open), round.version()) > 0)
-      round.pushed->KeepAlive();
+      keep_alive(*round.pushed);
 }
 
 std::optional<PolicyVersion> ModelSampler::VersionFor(const std::vector<size_t>& replicas,

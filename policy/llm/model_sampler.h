@@ -1,6 +1,7 @@
 // Samples one run's model. For a model that the learner trains, each request waits until a replica
 // has recent enough weights, and is sent again if that replica turns out to lack them. A run
-// without training asks a server's puller for the base model in the same way.
+// without training asks a server's puller for the base model in the same way. A reply that
+// leaves its replica goes on as a new request (core/moved_reply.h).
 #pragma once
 
 #include <array>
@@ -8,6 +9,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -68,6 +70,9 @@ class ModelSampler {
   // The listener is not called after the sampler's destruction.
   void Listen(const Policy::Listener& listener);
   [[nodiscard]] std::shared_ptr<Bill> NewBill() const;
+  // Returns the listed replicas in a new episode's order of preference (core/replica_choice.h).
+  [[nodiscard]] std::vector<size_t> RankReplicas(const TaskId& task,
+                                                 std::span<const size_t> first_choices) const;
   void Send(Request request, Done done);
   void Drop(uint64_t id);
   void EndEpisode(const EpisodeCache& cache);

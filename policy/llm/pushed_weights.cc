@@ -9,27 +9,39 @@ namespace {
 // This outlasts the coordinator's pause between the retries of a held run.
 constexpr int kRepetitionsAlive = 4;
 
+bool HasFailed(const std::optional<Status>& pushed) { return pushed && !*pushed; }
+
 bool IsUnreachable(const std::optional<Status>& pushed) {
-  return pushed && !*pushed && pushed->error().code != ErrorCode::kInvalidInput;
+  return HasFailed(pushed) && pushed->error().code != ErrorCode::kInvalidInput;
 }
 
 }  // namespace
 
-PushedWeights::PushedWeights(size_t replicas, Push push, std::function<void()> changed,
-                             Duration repeat)
-    : push_(std::move(push)), changed_(std::move(changed)), repeat_(repeat), replicas_(replicas) {
-  for (size_t replica = 0; replica < replicas; ++replica)
-    threads_.emplace_back([this, replica](const std::stop_token& stop) { Run(replica, stop); });
+PushedWeights::PushedWeights(Push push, std::function<void()> changed, Duration repeat)
+    : push_(std::move(push)), changed_(std::move(changed)), repeat_(repeat) {}
+
+void PushedWeights::SetReplicas(std::span<const size_t> replicas) {
+  const std::lock_guard lock(mutex_);
+  for (const size_t replica : replicas)
+    if (replicas_.try_emplace(replica).second)
+      threads_.emplace_back([this, replica](const std::stop_token& stop) { Run(replica, stop); });
+  for (auto& [replica, state] : replicas_) {
+    const bool is_used = std::ranges::count(replicas, replica) > 0;
+    if (is_used == state.is_used) continue;
+    state = {.is_used = is_used};
+    UpdatePins(replica, nullptr);
+    wake_.notify_all();
+  }
 }
 
 void PushedWeights::Follow(const WeightsAnnouncement& weights) {
   const std::lock_guard lock(mutex_);
   weights_ = weights;
-  const auto served = std::make_shared<ServedWeights>(weights.version, replicas_.size());
+  const auto served = std::make_shared<ServedWeights>(weights.version);
   pin_ = served;
   std::erase_if(pins_, [](const auto& pin) { return pin.second.expired(); });
   pins_.emplace(weights.version.step, served);
-  for (ReplicaState& replica : replicas_)
+  for (auto& [index, replica] : replicas_)
     if (replica.loaded && !IsWithinStaleness(replica.loaded->weights.version))
       replica.loaded.reset();
   PushAgain(true);
@@ -52,8 +64,8 @@ void PushedWeights::Recheck() {
 
 void PushedWeights::ForgetLoaded() {
   forgotten_round_ = round_;
-  for (size_t replica = 0; replica < replicas_.size(); ++replica) {
-    replicas_[replica].loaded.reset();
+  for (auto& [replica, state] : replicas_) {
+    state.loaded.reset();
     UpdatePins(replica, nullptr);
   }
 }
@@ -79,7 +91,7 @@ bool PushedWeights::IsWithinStaleness(const PolicyVersion& version) const {
 
 void PushedWeights::PushAgain(bool keep_unreachable) {
   ++round_;
-  for (ReplicaState& replica : replicas_) {
+  for (auto& [index, replica] : replicas_) {
     // Otherwise each version would make requests wait for a dead host's connection timeout.
     if (!keep_unreachable || !IsUnreachable(replica.pushed)) replica.pushed.reset();
     replica.due = {};
@@ -100,11 +112,13 @@ std::optional<PushedWeights::Route> PushedWeights::RouteFor(
   if (!weights_) return std::nullopt;
   Route route{.weights = *weights_, .pin = pin_};
   bool is_found = false, is_awaited = false;
-  std::string unreachable;
+  std::string refusal, unreachable;
   for (const size_t index : preferred) {
-    const auto& [pushed, due, loaded] = replicas_.at(index);
-    if (pushed && !*pushed)
-      (IsUnreachable(pushed) ? unreachable : route.problem) = pushed->error().message;
+    const auto known = replicas_.find(index);
+    if (known == replicas_.end() || !known->second.is_used) continue;
+    const auto& [pushed, due, loaded, is_used] = known->second;
+    if (HasFailed(pushed))
+      (IsUnreachable(pushed) ? unreachable : refusal) = pushed->error().message;
     is_awaited = is_awaited || !pushed;
     if (is_found) continue;
     if (!pushed && oldest && loaded && loaded->weights.version >= *oldest) {
@@ -114,23 +128,28 @@ std::optional<PushedWeights::Route> PushedWeights::RouteFor(
     }
     is_found = is_found || (pushed && *pushed);
   }
-  if (route.problem.empty() && is_found) route.replicas = route.pin->Among(preferred);
-  if (route.problem.empty() && !is_found && !is_awaited) route.problem = unreachable;
+  if (is_found) route.replicas = route.pin->Among(preferred);
+  if (!is_found && !is_awaited) route.problem = refusal.empty() ? unreachable : refusal;
   return route;
 }
 
 void PushedWeights::Run(size_t replica, const std::stop_token& stop) {
   std::unique_lock lock(mutex_);
+  ReplicaState& state = replicas_.at(replica);
   while (!stop.stop_requested()) {
     const uint64_t round = round_;
     const auto new_round = [&] { return round_ != round; };
     const TimePoint now = SystemClock().Now();
+    if (!state.is_used) {
+      wake_.wait(lock, stop, [&] { return state.is_used; });
+      continue;
+    }
     if (!weights_ || now >= alive_until_) {
       wake_.wait(lock, stop, new_round);
       continue;
     }
-    if (now < replicas_[replica].due) {
-      wake_.wait_for(lock, stop, replicas_[replica].due - now, new_round);
+    if (now < state.due) {
+      wake_.wait_for(lock, stop, state.due - now, [&] { return state.due == TimePoint(); });
       continue;
     }
     Loaded pushing{*weights_, pin_};
@@ -138,7 +157,6 @@ void PushedWeights::Run(size_t replica, const std::stop_token& stop) {
     lock.unlock();
     Status pushed = push_(replica, pushing.weights, steps_in_use, stop);
     lock.lock();
-    ReplicaState& state = replicas_[replica];
     state.loaded.reset();
     if (!pushed || round >= forgotten_round_)
       UpdatePins(replica, pushed ? &pushing.weights : nullptr);

@@ -42,14 +42,16 @@ class PushedWeights {
   struct Route {
     WeightsAnnouncement weights;
     std::vector<size_t> replicas;  // that serve them, in order of preference
-    std::string problem;           // A replica has rejected them, or none can be reached.
+    std::string problem;           // Each replica has rejected them or cannot be reached.
     Pin pin;
   };
 
   // `changed` is called after each push, on that push's thread and with no lock held.
-  PushedWeights(size_t replicas, Push push, std::function<void()> changed,
+  PushedWeights(Push push, std::function<void()> changed,
                 Duration repeat = std::chrono::seconds(2));
 
+  // Only these replicas get pushes from now on.
+  void SetReplicas(std::span<const size_t> replicas);
   void Follow(const WeightsAnnouncement& weights);
   // Keeps the pushes going for a few repetitions.
   void KeepAlive();
@@ -69,6 +71,7 @@ class PushedWeights {
     std::optional<Status> pushed;  // nothing: not known for these weights
     TimePoint due{};
     std::optional<Loaded> loaded;  // by the last push, if that is within the staleness
+    bool is_used = true;
   };
 
   void Run(size_t replica, const std::stop_token& stop);
@@ -90,7 +93,7 @@ class PushedWeights {
   uint64_t round_ = 0;            // The result of a push that began in an earlier round is dropped.
   uint64_t forgotten_round_ = 0;  // A push that began in an earlier round does not set `loaded`.
   TimePoint alive_until_{};
-  std::vector<ReplicaState> replicas_;
+  std::map<size_t, ReplicaState> replicas_;
   std::vector<std::jthread> threads_;
 };
 

@@ -15,6 +15,7 @@ using ::testing::ElementsAre;
 class PushedWeightsTest : public ::testing::Test {
  protected:
   PushedWeightsTest() {
+    weights_.SetReplicas(std::array<size_t, 2>{0, 1});
     weights_.KeepAlive();
     weights_.Follow({.version = {1, 1}});
   }
@@ -36,7 +37,6 @@ class PushedWeightsTest : public ::testing::Test {
 
  protected:
   PushedWeights weights_{
-      2,
       [this](size_t replica, const WeightsAnnouncement&, const auto&, const std::stop_token&) {
         return answers_.at(replica).Pop().value_or(Status());
       },
@@ -68,8 +68,13 @@ TEST_F(PushedWeightsTest, AnUnreachableReplicaIsSkippedUntilAllAre) {
   EXPECT_THAT(RouteFor({1, 0}).replicas, ElementsAre(0));
 }
 
-TEST_F(PushedWeightsTest, OneRefusalHoldsTheRunUntilNewerWeightsLoad) {
+TEST_F(PushedWeightsTest, ARefusalHoldsTheRunOnlyIfNoReplicaHasTheWeights) {
+  Answer(1, Fail(ErrorCode::kInvalidInput, "rank too high"));
+  EXPECT_EQ(RouteFor({0, 1}).problem, "");
   Answer(0, {});
+  EXPECT_THAT(RouteFor({1, 0}).replicas, ElementsAre(0));
+  weights_.Recheck();
+  Answer(0, Fail(ErrorCode::kUnavailable, "down"));
   Answer(1, Fail(ErrorCode::kInvalidInput, "rank too high"));
   EXPECT_EQ(RouteFor({0, 1}).problem, "rank too high");
   EXPECT_THAT(RouteFor({0, 1}).replicas, ElementsAre());
@@ -77,6 +82,16 @@ TEST_F(PushedWeightsTest, OneRefusalHoldsTheRunUntilNewerWeightsLoad) {
   Answer(0, {});
   Answer(1, {});
   EXPECT_THAT(RouteFor({0, 1}).replicas, ElementsAre(0, 1));
+}
+
+TEST_F(PushedWeightsTest, AReplicaThatReturnsMustLoadTheWeightsAgain) {
+  Answer(0, {});
+  Answer(1, {});
+  weights_.SetReplicas(std::array<size_t, 1>{0});
+  weights_.SetReplicas(std::array<size_t, 2>{0, 1});
+  EXPECT_THAT(RouteFor({1, 0}).replicas, ElementsAre(0));
+  Answer(1, {});
+  EXPECT_THAT(RouteFor({1, 0}).replicas, ElementsAre(1, 0));
 }
 
 TEST_F(PushedWeightsTest, AReplicaSamplesWithItsOldWeightsUntilTheSwap) {
@@ -136,7 +151,8 @@ TEST(PushedWeights, PushesListAnOldVersionUntilItsLastRequestEnds) {
     return Status();
   };
   PushedWeights weights(
-      1, push, [&] { changes.Push(1); }, std::chrono::hours(1));
+      push, [&] { changes.Push(1); }, std::chrono::hours(1));
+  weights.SetReplicas(std::array<size_t, 1>{0});
   weights.KeepAlive();
   const auto pushed_steps = [&](uint64_t step) {
     weights.Follow({.version = {1, step}, .staleness = 16});

@@ -107,6 +107,9 @@ void ResponseReader::ReadContent(TransferEnd transfer, Duration elapsed, TryResu
     result.why = reply.error().message;
   }
   const Json response = stream_ ? stream_->Body() : ParseServerJson(is_whole ? body_ : "");
+  if (stream_ && !stream_->has_reply_ended() && !is_too_large())
+    if (auto beginning = ReadReply(JsonLine(response), api); beginning && !beginning->ids.empty())
+      result.beginning = *std::move(beginning);
   result.billed = ReportedUsage(response, api);
   const Json& in_body = ObjectIn(response, "error");
   const std::string error = stream_ ? stream_->error() : in_body.empty() ? "" : JsonLine(in_body);

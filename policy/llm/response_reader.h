@@ -25,6 +25,7 @@ struct TryResult {
   TryEnd end;  // Its status may come from an error object inside a response with status 200.
   std::optional<ModelReply> reply;
   TokenUsage billed;
+  std::optional<ModelReply> beginning = {};  // A stream has broken off after these token ids.
   // The remaining members describe a try without a reply. They never hold the key.
   SetAsideReason fault = SetAsideReason::kBrokenReply;
   std::string why;

@@ -4,8 +4,9 @@
 // that version can start.
 #pragma once
 
-#include <atomic>
 #include <cstddef>
+#include <mutex>
+#include <set>
 #include <span>
 #include <vector>
 
@@ -16,30 +17,38 @@ namespace warpsmith {
 
 class ServedWeights {
  public:
-  ServedWeights(PolicyVersion version, size_t replicas) : version_(version), serves_(replicas) {}
+  explicit ServedWeights(PolicyVersion version) : version_(version) {}
 
   void Add(TimePoint now, size_t replica) {
-    TimePoint never{};
-    since_.compare_exchange_strong(never, now);
-    serves_.at(replica) = true;
+    const std::lock_guard lock(mutex_);
+    if (since_ == TimePoint()) since_ = now;
+    serving_.insert(replica);
   }
-  void Remove(size_t replica) { serves_.at(replica) = false; }
+  void Remove(size_t replica) {
+    const std::lock_guard lock(mutex_);
+    serving_.erase(replica);
+  }
 
   [[nodiscard]] const PolicyVersion& version() const { return version_; }
   // Returns when the first replica was added.
-  [[nodiscard]] TimePoint since() const { return since_; }
+  [[nodiscard]] TimePoint since() const {
+    const std::lock_guard lock(mutex_);
+    return since_;
+  }
   // Returns those of `replicas` that serve the weights, in the same order.
   [[nodiscard]] std::vector<size_t> Among(std::span<const size_t> replicas) const {
+    const std::lock_guard lock(mutex_);
     std::vector<size_t> serving;
     for (const size_t replica : replicas)
-      if (serves_.at(replica)) serving.push_back(replica);
+      if (serving_.contains(replica)) serving.push_back(replica);
     return serving;
   }
 
  private:
   const PolicyVersion version_;
-  std::vector<std::atomic<bool>> serves_;
-  std::atomic<TimePoint> since_{};
+  mutable std::mutex mutex_;  // guards what follows
+  std::set<size_t> serving_;
+  TimePoint since_{};
 };
 
 }  // namespace warpsmith

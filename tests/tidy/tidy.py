@@ -37,7 +37,7 @@ ARROWS = {
     "common/packs": PURE + ["common/runtime/compression.h", "common/runtime/sha256.h", "common/wire"],
     "common/client": PURE + ["common/net", "common/runtime", "common/wire"],
     "common/serving/core": PURE + ["common/suite", "common/wire"],
-    "common/serving": PURE + ["common/runtime", "common/wire"],
+    "common/serving": PURE + ["common/net/this_host.h", "common/runtime", "common/wire"],
     "common/weights": PURE + ["common/net", "common/runtime", "common/wire"],
     "generator/fusion": PURE + ["common/suite"],
     "generator/aten": PURE + ["common/suite", "common/wire/json.h", "generator/fusion"],

@@ -32,6 +32,8 @@ constexpr std::array kDialects = {
 };
 
 constexpr int32_t kMostId = 4'000'000;
+// A chunk per token would cost vLLM's front end and the worker far more than the whole reply.
+constexpr int kTokensPerExactChunk = 256;
 
 // Empty where one of them is no token's id.
 std::vector<int32_t> IdsIn(const Json& json, const char* name) {
@@ -46,8 +48,14 @@ std::vector<int32_t> IdsIn(const Json& json, const char* name) {
 }
 
 // Of the chosen tokens: {"content": [{"id": 7, "logprob": -0.1}]}, the ids by llama.cpp only.
+// A completion has {"token_logprobs": [-0.1]}.
 void ReadLogProbs(const Json& choice, ModelReply& reply) {
   const Json* logprobs = Member(choice, "logprobs", Json::value_t::object);
+  if (const Json* plain =
+          logprobs ? Member(*logprobs, "token_logprobs", Json::value_t::array) : nullptr)
+    for (const Json& value : *plain)
+      reply.log_probs.push_back(value.is_number() ? value.get<float>()
+                                                  : std::numeric_limits<float>::quiet_NaN());
   const Json* content = logprobs ? Member(*logprobs, "content", Json::value_t::array) : nullptr;
   if (content == nullptr) return;
   std::vector<int32_t> ids;
@@ -218,7 +226,7 @@ std::optional<uint64_t> NumberIn(std::string_view name) {
 }
 
 bool AsksForStream(const ModelRequest& request) {
-  if (request.exact_sampling) return false;
+  if (request.exact_sampling) return request.streams;
   if (const Json extra = ExtraFields(request); extra.contains("stream"))
     return extra["stream"] == true;
   const auto renamed = request.field_names.find("stream");
@@ -227,7 +235,8 @@ bool AsksForStream(const ModelRequest& request) {
 
 std::string WriteRequest(const Dialect& dialect, const ModelRequest& request) {
   const bool streams = AsksForStream(request);
-  Json json = ParseJsonOrThrow("{" + std::string(streams ? "" : dialect.wants) + "}");
+  const bool wants_ids = !streams || request.exact_sampling;
+  Json json = ParseJsonOrThrow("{" + std::string(wants_ids ? dialect.wants : "") + "}");
   if (!request.model.empty()) json["model"] = request.model;
   if (!request.agent_fields.empty())
     json.update(ParseJsonOrThrow(request.agent_fields));
@@ -267,10 +276,15 @@ std::string WriteRequest(const Dialect& dialect, const ModelRequest& request) {
   if (!request.adapter.empty()) json[std::string(dialect.adapter_field)] = request.adapter;
   if (!request.stop_ids.empty()) json["stop_token_ids"] = request.stop_ids;
   if (request.names_weights && dialect.name == "vllm") json["return_weight_versions"] = true;
+  if (!request.id.empty()) json["request_id"] = request.id;
   if (!request.cache_salt.empty()) json["cache_salt"] = request.cache_salt;
   if (request.exact_sampling) {
     json.erase("parallel_tool_calls");
-    json.update({{"stream", false},
+    if (streams) {
+      json["stream_interval"] = kTokensPerExactChunk;
+      json["stream_options"] = {{"include_usage", true}, {"continuous_usage_stats", true}};
+    }
+    json.update({{"stream", streams},
                  {"temperature", request.temperature.value_or(1)},
                  {"top_p", request.top_p.value_or(1)},
                  {"top_k", -1},

@@ -72,7 +72,8 @@ struct ModelRequest {
   // An agent's own fields, as a JSON object. They replace `system`, `user`, `tools` and `calls`.
   std::string agent_fields;
   std::vector<int32_t> stop_ids;  // Only the dialects that can be trained take these.
-  bool streams = false;           // A streamed reply has no token ids.
+  bool streams = false;           // Such a reply has token ids only with `exact_sampling`.
+  std::string id;                 // vLLM can abort the request by this name.
   bool asks_for_usage = true;     // A stream of completions reports its usage only on request.
 };
 

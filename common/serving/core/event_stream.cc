@@ -88,14 +88,34 @@ StreamAssembler::Event StreamAssembler::AddChunk(const Json& chunk) {
     return ObjectIn(chunk, "usage").empty() || !error_.empty() ? Event::kOther : Event::kOnlyUsage;
   const Json& choice = choices->front();
   if (CountIn(choice, "index") != 0) return Event::kOther;
-  const size_t before = output_bytes_;
+  const size_t before = output_bytes_ + ids_.size();
+  AddSampledTokens(chunk, choice);
   if (api_ == ModelApi::kCompletions) AppendText(TextIn(choice, "text"), message_["content"]);
   AddChatDelta(ObjectIn(choice, "delta"));
   if (std::string reason = TextIn(choice, "finish_reason"); !reason.empty()) {
     finish_reason_ = std::move(reason);
     has_reply_ended_ = true;
   }
-  return output_bytes_ > before ? Event::kOutput : Event::kOther;
+  return output_bytes_ + ids_.size() > before ? Event::kOutput : Event::kOther;
+}
+
+void StreamAssembler::AddSampledTokens(const Json& chunk, const Json& choice) {
+  for (const Json* owner : {&chunk, &choice})
+    if (const Json* ids = Member(*owner, "prompt_token_ids", Json::value_t::array))
+      prompt_ids_ = Hold(*ids);
+  const auto append = [&](const Json& value, Json& list) {
+    list.push_back(value.is_number() ? value : Json());
+    structure_bytes_ += sizeof(Json);
+  };
+  const Json* ids = Member(choice, "token_ids", Json::value_t::array);
+  if (ids == nullptr) return;
+  for (const Json& id : *ids) append(id, ids_);
+  const Json& logprobs = ObjectIn(choice, "logprobs");
+  if (const Json* values = Member(logprobs, "token_logprobs", Json::value_t::array))
+    for (const Json& value : *values) append(value, log_probs_);
+  if (const Json* tokens = Member(logprobs, "content", Json::value_t::array))
+    for (const Json& token : *tokens)
+      append(token.contains("logprob") ? token["logprob"] : Json(), log_probs_);
 }
 
 // A later request returns the message, and providers then verify its reasoning and signatures.
@@ -234,6 +254,11 @@ Json StreamAssembler::Body() const {
     body["object"] = "chat.completion";
     body["choices"] = Json::array(
         {{{"index", 0}, {"message", std::move(message)}, {"finish_reason", finish_reason_}}});
+    // Older releases of vLLM leave out the chunks that their reasoning parser holds back.
+    if (!ids_.empty() && CountIn(ObjectIn(body, "usage"), "completion_tokens") == std::ssize(ids_))
+      body["choices"][0].update({{"prompt_token_ids", prompt_ids_},
+                                 {"token_ids", ids_},
+                                 {"logprobs", {{"token_logprobs", log_probs_}}}});
   }
   return body;
 }

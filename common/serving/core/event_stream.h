@@ -56,6 +56,7 @@ class StreamAssembler {
   Event AddChunk(const Json& chunk);
   Event AddResponsesEvent(const Json& event);
   Event AddMessagesEvent(const Json& event);
+  void AddSampledTokens(const Json& chunk, const Json& choice);
   void AddChatDelta(const Json& delta);
   void AddToolCallDelta(const Json& delta);
   void AddPart(const Json& part, Json& parts);
@@ -68,6 +69,7 @@ class StreamAssembler {
   Json message_ = {{"role", "assistant"}};  // This is a chat's message without its tool calls.
   std::string finish_reason_;
   std::vector<Json> items_;  // These are the tool calls, content blocks or output items.
+  Json prompt_ids_, ids_ = Json::array(), log_probs_ = Json::array();
   std::map<int64_t, size_t> item_of_index_;
   std::string error_;
   bool has_reply_ended_ = false, has_last_event_ = false;

@@ -149,5 +149,21 @@ TEST(EventStream, HoldsOnlyTheTextOfALongReply) {
   EXPECT_EQ(assembler.held_bytes(), 3000U);
 }
 
+TEST(StreamAssembler, KeepsTokenIdsOnlyIfTheServerHasSentAll) {
+  const auto reply_with = [](const std::string& tokens) {
+    const std::string events = EventsOfData(
+        {R"({"prompt_token_ids": [1], "choices": [{"delta": {"role": "assistant"}}]})",
+         R"({"choices": [{"token_ids": [7], "logprobs": {"content": [{"logprob": -1}]}}]})",
+         R"({"choices": [{"token_ids": [8], "logprobs": {"token_logprobs": [-2]},)"
+         R"( "finish_reason": "stop"}], "usage": {"completion_tokens": )" +
+             tokens + "}}"});
+    return ReadReply(JsonLine(BodyOfEvents(ModelApi::kChat, events).value_or(Json()))).value();
+  };
+  EXPECT_THAT(reply_with("2").prompt_ids, testing::ElementsAre(1));
+  EXPECT_THAT(reply_with("2").ids, testing::ElementsAre(7, 8));
+  EXPECT_THAT(reply_with("2").log_probs, testing::ElementsAre(-1, -2));
+  EXPECT_THAT(reply_with("3").ids, testing::IsEmpty());
+}
+
 }  // namespace
 }  // namespace warpsmith

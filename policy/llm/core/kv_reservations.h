@@ -38,6 +38,7 @@ class KvReservations {
 
   explicit KvReservations(size_t replicas) : replicas_(replicas) {}
 
+  void Grow(size_t replicas) { replicas_.resize(replicas); }
   // Returns those of `candidates` on which the conversation may send its next request now.
   [[nodiscard]] std::vector<size_t> Admit(TimePoint now, ConversationId id,
                                           std::span<const size_t> candidates);

@@ -20,4 +20,14 @@ std::vector<size_t> RankReplicas(std::string_view task, std::span<const size_t> 
   return order;
 }
 
+std::vector<size_t> RankListedReplicas(std::string_view task, std::span<const size_t> listed,
+                                       std::span<const size_t> first_choices) {
+  std::vector<size_t> open;
+  for (const size_t replica : listed)
+    open.push_back(static_cast<size_t>(std::ranges::count(first_choices, replica)));
+  std::vector<size_t> order = RankReplicas(task, open);
+  for (size_t& place : order) place = listed[place];
+  return order;
+}
+
 }  // namespace warpsmith

@@ -14,4 +14,9 @@ namespace warpsmith {
 // Returns all replicas' indices in order of preference. `open_episodes` has one count per replica.
 std::vector<size_t> RankReplicas(std::string_view task, std::span<const size_t> open_episodes);
 
+// Returns `listed` in order of preference. `first_choices` has the replica of each open episode.
+[[nodiscard]] std::vector<size_t> RankListedReplicas(std::string_view task,
+                                                     std::span<const size_t> listed,
+                                                     std::span<const size_t> first_choices);
+
 }  // namespace warpsmith

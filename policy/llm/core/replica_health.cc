@@ -12,7 +12,7 @@ using FractionalSeconds = std::chrono::duration<double>;
 // A full replica decodes a sequence about half as fast as an empty one, such as a probed one.
 constexpr double kSlowFactor = 2, kSickFactor = 4, kProbeFactor = 1.1;
 // The long replies of a slower replica hold back every batch, which costs more than this share of
-// the cluster's speed (the scenario `slow-3-lora` of benchmarks/throughput).
+// the cluster's speed (the scenario `slow-3-replica-lora` of benchmarks/throughput).
 constexpr double kSickFactorAmongMany = 2.5, kDispensableShare = 0.125;
 constexpr size_t kRepliesForPace = 16, kRepliesKept = 128;
 constexpr double kOverdueFactor = 2.5;
@@ -21,8 +21,10 @@ constexpr std::ptrdiff_t kLeastOverdueRequests = 4;
 constexpr Duration kLeastOverdueAge = std::chrono::seconds(5);
 constexpr Duration kLeastSlowReply = std::chrono::seconds(1);
 constexpr int kMostBlamedRequests = 3, kMostUnansweredPolls = 4;
-constexpr Duration kProbeInterval = std::chrono::seconds(10);
-constexpr Duration kLongestHold = std::chrono::minutes(5);
+// Between these limits, probes keep pace with the peers' replies.
+constexpr Duration kShortestProbeInterval = std::chrono::milliseconds(250);
+constexpr Duration kLongestProbeInterval = std::chrono::seconds(10);
+constexpr int kProbesPerLongestReply = 8, kProbesPerLongestHold = 30;
 
 double SecondsIn(Duration duration) { return FractionalSeconds(duration).count(); }
 
@@ -46,6 +48,11 @@ std::optional<double> PaceOf(const std::deque<TimedReply>& replies, TimePoint si
 
 }  // namespace
 
+void ReplicaHealth::SetListed(size_t replica, bool is_listed) {
+  replicas_.resize(std::max(replicas_.size(), replica + 1));
+  replicas_[replica].is_listed = is_listed;
+}
+
 void ReplicaHealth::Started(TimePoint now, size_t replica, uint64_t request) {
   replicas_.at(replica).open[request] = now;
 }
@@ -59,6 +66,7 @@ void ReplicaHealth::Replied(TimePoint now, size_t replica, const TimedReply& rep
   ReplicaRecord& own = replicas_.at(replica);
   own.last_reply = now;
   own.blamed_requests = own.unanswered_polls = 0;
+  own.first_unanswered_poll.reset();
   own.replies.emplace_back(reply).ended = now;
   if (own.replies.size() > kRepliesKept) own.replies.pop_front();
   for (size_t index = 0; index < replicas_.size(); ++index) {
@@ -70,17 +78,22 @@ void ReplicaHealth::Replied(TimePoint now, size_t replica, const TimedReply& rep
   }
 }
 
-void ReplicaHealth::Polled(TimePoint now, size_t replica, bool answered) {
+void ReplicaHealth::PollStarted(TimePoint now, size_t replica) {
+  std::optional<TimePoint>& first = replicas_.at(replica).first_unanswered_poll;
+  first = first.value_or(now);
+}
+
+void ReplicaHealth::Polled(size_t replica, bool answered) {
   ReplicaRecord& own = replicas_.at(replica);
   own.unanswered_polls = answered ? 0 : own.unanswered_polls + 1;
-  if (own.unanswered_polls == 1) own.first_unanswered_poll = now;
+  if (answered) own.first_unanswered_poll.reset();
 }
 
 template <typename Figure>
 std::optional<double> ReplicaHealth::OfPeers(size_t replica, const Figure& figure) const {
   std::vector<double> figures;
   for (size_t peer = 0; peer < replicas_.size(); ++peer)
-    if (peer != replica && !replicas_[peer].is_sick())
+    if (peer != replica && replicas_[peer].works())
       if (const std::optional<double> value = figure(replicas_[peer])) figures.push_back(*value);
   if (figures.empty()) return std::nullopt;
   std::ranges::sort(figures);
@@ -92,7 +105,7 @@ std::optional<double> ReplicaHealth::PaceOfPeers(size_t replica, TimePoint since
 }
 
 // The first replies of a run are the short ones, so the peers' open requests count too.
-std::optional<Duration> ReplicaHealth::OverdueAge(TimePoint now, size_t replica) const {
+std::optional<Duration> ReplicaHealth::LongestOfPeers(TimePoint now, size_t replica) const {
   const auto longest = OfPeers(replica, [&](const ReplicaRecord& peer) -> std::optional<double> {
     if (peer.replies.size() < kRepliesForPace) return std::nullopt;
     Duration most = std::ranges::max(peer.replies, {}, &TimedReply::took).took;
@@ -100,23 +113,45 @@ std::optional<Duration> ReplicaHealth::OverdueAge(TimePoint now, size_t replica)
     return SecondsIn(most);
   });
   if (!longest) return std::nullopt;
-  return std::max(kLeastOverdueAge, std::chrono::duration_cast<Duration>(
-                                        FractionalSeconds(kOverdueFactor * *longest)));
+  return std::chrono::duration_cast<Duration>(FractionalSeconds(*longest));
+}
+
+std::optional<Duration> ReplicaHealth::OverdueAge(TimePoint now, size_t replica) const {
+  const auto longest = LongestOfPeers(now, replica);
+  if (!longest) return std::nullopt;
+  return std::max(kLeastOverdueAge,
+                  std::chrono::duration_cast<Duration>(kOverdueFactor * *longest));
+}
+
+Duration ReplicaHealth::ProbeInterval(TimePoint now, size_t replica) const {
+  return std::clamp(LongestOfPeers(now, replica).value_or(Duration::max()) / kProbesPerLongestReply,
+                    kShortestProbeInterval, kLongestProbeInterval);
+}
+
+bool ReplicaHealth::HasPeerRepliedSince(size_t replica, TimePoint time) const {
+  return std::ranges::any_of(replicas_, [&](const ReplicaRecord& peer) {
+    return &peer != &replicas_[replica] && peer.works() && peer.last_reply > time;
+  });
+}
+
+bool ReplicaHealth::IsSilent(TimePoint now, size_t replica) const {
+  const ReplicaRecord& own = replicas_[replica];
+  if (!own.first_unanswered_poll) return false;
+  const TimePoint asked = *own.first_unanswered_poll;
+  if (own.unanswered_polls >= kMostUnansweredPolls) return HasPeerRepliedSince(replica, asked);
+  const auto replies = OfPeers(replica, [&](const ReplicaRecord& peer) -> std::optional<double> {
+    return std::ranges::count_if(peer.replies,
+                                 [&](const TimedReply& reply) { return reply.ended > asked; });
+  });
+  return now - asked >= kLeastSlowReply && replies >= kRepliesForPace;
 }
 
 std::string_view ReplicaHealth::WhySick(TimePoint now, size_t replica, double slowness) const {
   const ReplicaRecord& own = replicas_[replica];
-  const auto has_replied_since = [&](TimePoint time) {
-    return std::ranges::any_of(replicas_, [&](const ReplicaRecord& peer) {
-      return &peer != &own && !peer.is_sick() && peer.last_reply > time;
-    });
-  };
-  if (!has_replied_since(TimePoint())) return "";
+  if (!HasPeerRepliedSince(replica, TimePoint())) return "";
   if (own.blamed_requests >= kMostBlamedRequests) return "it fails requests that others serve";
-  if (own.unanswered_polls >= kMostUnansweredPolls && has_replied_since(own.first_unanswered_poll))
-    return "it does not answer";
-  const auto working =
-      static_cast<double>(std::ranges::count(replicas_, false, &ReplicaRecord::is_sick));
+  if (IsSilent(now, replica)) return kSilent;
+  const auto working = static_cast<double>(std::ranges::count_if(replicas_, &ReplicaRecord::works));
   const double share_of_speed = 1 / (1 + ((working - 1) * slowness));
   if (slowness >= kSickFactor ||
       (slowness >= kSickFactorAmongMany && share_of_speed <= kDispensableShare))
@@ -134,7 +169,8 @@ std::vector<ReplicaHealth::Finding> ReplicaHealth::Review(TimePoint now) {
   std::vector<Finding> found;
   for (size_t replica = 0; replica < replicas_.size(); ++replica) {
     ReplicaRecord& own = replicas_[replica];
-    if (own.is_sick()) continue;
+    // A replica that drains is still watched, or its requests would wait for it if it hung.
+    if (own.is_sick() || (!own.is_listed && own.open.empty())) continue;
     // The whole cluster's pace can change, so the peers' replies must be from the same time.
     const auto pace = PaceOf(own.replies);
     const auto usual =
@@ -145,8 +181,10 @@ std::vector<ReplicaHealth::Finding> ReplicaHealth::Review(TimePoint now) {
     own.is_slow = slowness >= kSlowFactor;
     const std::string_view why = WhySick(now, replica, slowness);
     if (why.empty()) continue;
-    const bool relapses = own.recovered && now - *own.recovered < kLongestHold;
-    own.hold = relapses ? std::min(2 * own.hold, kLongestHold) : kProbeInterval;
+    const Duration interval = ProbeInterval(now, replica),
+                   longest = kProbesPerLongestHold * interval;
+    const bool relapses = own.recovered && now - *own.recovered < longest;
+    own.hold = relapses ? std::min(2 * own.hold, longest) : interval;
     own.sickness = why;
     own.probe_due = now + own.hold;
     found.push_back({replica, why});
@@ -157,7 +195,7 @@ std::vector<ReplicaHealth::Finding> ReplicaHealth::Review(TimePoint now) {
 std::optional<size_t> ReplicaHealth::StartProbe(TimePoint now) {
   for (size_t replica = 0; replica < replicas_.size(); ++replica) {
     ReplicaRecord& own = replicas_[replica];
-    if (!own.is_sick() || own.probe_began || now < own.probe_due) continue;
+    if (!own.is_listed || !own.is_sick() || own.probe_began || now < own.probe_due) continue;
     own.probe_began = now;
     return replica;
   }
@@ -174,13 +212,17 @@ bool ReplicaHealth::ProbeEnded(TimePoint now, size_t replica,
                                const std::optional<TimedReply>& reply) {
   ReplicaRecord& own = replicas_.at(replica);
   own.probe_began.reset();
-  own.probe_due = now + kProbeInterval;
+  own.probe_due = now + ProbeInterval(now, replica);
   if (!reply) return false;
   if (const auto usual = PaceOfPeers(replica); usual && reply->took >= kLeastSlowReply)
     if (DecodingSeconds(*reply) >
         kProbeFactor * *usual * static_cast<double>(std::max<int64_t>(reply->tokens, 1)))
       return false;
-  own = {.open = std::move(own.open), .last_reply = now, .hold = own.hold, .recovered = now};
+  own = {.open = std::move(own.open),
+         .last_reply = now,
+         .is_listed = own.is_listed,
+         .hold = own.hold,
+         .recovered = now};
   return true;
 }
 

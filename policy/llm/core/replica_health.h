@@ -9,6 +9,7 @@
 //   Half of its open requests are far older than any request of its peers.    sick
 //   It has not replied since three requests failed that a peer then served.   sick
 //   It has answered neither a request nor four polls, while a peer replied.   sick
+//   It has answered nothing since a poll, while its peers gave 16 replies.    sick
 //
 // A sick replica gets only probes, and is well again once it answers one at its peers' pace.
 #pragma once
@@ -47,12 +48,17 @@ class ReplicaHealth {
 
   explicit ReplicaHealth(size_t replicas) : replicas_(replicas) {}
 
+  // A replica that is not listed is nobody's peer, and gets no probe.
+  void SetListed(size_t replica, bool is_listed);
+  [[nodiscard]] bool is_listed(size_t replica) const { return replicas_.at(replica).is_listed; }
+
   void Started(TimePoint now, size_t replica, uint64_t request);
   void Ended(size_t replica, uint64_t request);
   // `failed` lists the request's earlier tries.
   void Replied(TimePoint now, size_t replica, const TimedReply& reply,
                std::span<const FailedTry> failed);
-  void Polled(TimePoint now, size_t replica, bool answered);
+  void PollStarted(TimePoint now, size_t replica);
+  void Polled(size_t replica, bool answered);
 
   // Applies the rules, and returns the replicas that have just become sick.
   [[nodiscard]] std::vector<Finding> Review(TimePoint now);
@@ -61,7 +67,10 @@ class ReplicaHealth {
     return replicas_.at(replica).sickness;
   }
   [[nodiscard]] bool is_sick(size_t replica) const { return replicas_.at(replica).is_sick(); }
+  [[nodiscard]] bool is_silent(size_t replica) const { return sickness(replica) == kSilent; }
   [[nodiscard]] bool is_slow(size_t replica) const { return replicas_.at(replica).is_slow; }
+  // Returns how long the longest recent request of its peers has taken, if they have enough.
+  [[nodiscard]] std::optional<Duration> LongestOfPeers(TimePoint now, size_t replica) const;
 
   // Returns a sick replica that is due for a probe, which then counts as started.
   [[nodiscard]] std::optional<size_t> StartProbe(TimePoint now);
@@ -70,13 +79,16 @@ class ReplicaHealth {
   bool ProbeEnded(TimePoint now, size_t replica, const std::optional<TimedReply>& reply);
 
  private:
+  static constexpr std::string_view kSilent = "it does not answer";
+
   struct ReplicaRecord {
     std::map<uint64_t, TimePoint> open;
     std::deque<TimedReply> replies;  // The newest is last.
     TimePoint last_reply{};
     int blamed_requests = 0;
     int unanswered_polls = 0;
-    TimePoint first_unanswered_poll{};
+    std::optional<TimePoint> first_unanswered_poll;  // It started then.
+    bool is_listed = true;
     bool is_slow = false;
     std::string_view sickness;
     Duration hold{};  // The first probe waits this long. It doubles with each relapse.
@@ -84,14 +96,18 @@ class ReplicaHealth {
     std::optional<TimePoint> probe_began, recovered;
 
     [[nodiscard]] bool is_sick() const { return !sickness.empty(); }
+    [[nodiscard]] bool works() const { return is_listed && !is_sick(); }
   };
 
-  // Returns the lower median of a figure over the other replicas that are not sick and have it.
+  // Returns the lower median of a figure over the other replicas that work and have it.
   template <typename Figure>
   [[nodiscard]] std::optional<double> OfPeers(size_t replica, const Figure& figure) const;
   // Only replies that ended after `since` count.
   [[nodiscard]] std::optional<double> PaceOfPeers(size_t replica, TimePoint since = {}) const;
   [[nodiscard]] std::optional<Duration> OverdueAge(TimePoint now, size_t replica) const;
+  [[nodiscard]] Duration ProbeInterval(TimePoint now, size_t replica) const;
+  [[nodiscard]] bool IsSilent(TimePoint now, size_t replica) const;
+  [[nodiscard]] bool HasPeerRepliedSince(size_t replica, TimePoint time) const;
   [[nodiscard]] std::string_view WhySick(TimePoint now, size_t replica, double slowness) const;
 
   std::vector<ReplicaRecord> replicas_;

@@ -15,6 +15,7 @@ constexpr Duration kShortestPollInterval = std::chrono::milliseconds(25);
 constexpr Duration kPollIntervalWithoutLoad = std::chrono::minutes(1);
 constexpr double kMovingPollTurnover = 0.05;
 constexpr double kSteadyPollTurnover = 0.2;
+constexpr double kPeersTurnoverWeight = 0.5;
 // A replica has no room once requests have had to do without it for this long.
 constexpr Duration kLongestAbsence = std::chrono::seconds(15);
 
@@ -25,6 +26,12 @@ ReplicaPool::ReplicaPool(Options options, TimePoint now)
       replicas_(options.replicas, {.offered = now}),
       reservations_(options.replicas),
       last_offer_(now) {}
+
+void ReplicaPool::SetListed(TimePoint now, size_t replica, bool is_listed) {
+  replicas_.resize(std::max(replicas_.size(), replica + 1), {.offered = now});
+  reservations_.Grow(replicas_.size());
+  replicas_[replica].is_listed = is_listed;
+}
 
 int ReplicaPool::Slots(const ReplicaState& replica) const {
   if (!options_.follows_load) return options_.concurrency.value_or(kInitialSlots);
@@ -86,6 +93,9 @@ void ReplicaPool::Ended(size_t replica, bool replied) {
     const double turnover = 1.0 / state.open;
     state.estimator.Advance(turnover);
     state.turnover_since_poll += turnover;
+    // A silent replica has no turnover of its own.
+    for (ReplicaState& other : replicas_)
+      other.turnover_since_poll += &other == &state ? 0 : kPeersTurnoverWeight / open_;
   }
   --state.open;
   --open_;
@@ -101,7 +111,8 @@ void ReplicaPool::MarkChanged(ReplicaState& replica) {
 
 std::optional<TimePoint> ReplicaPool::PollDue(size_t replica) const {
   const ReplicaState& state = replicas_.at(replica);
-  if (!options_.follows_load || open_ == 0 || !state.changed || state.open_during_poll)
+  if (!options_.follows_load || open_ == 0 || !state.is_listed || !state.changed ||
+      state.open_during_poll)
     return std::nullopt;
   if (!state.polled) return TimePoint{};
   if (state.reports_no_load) return *state.polled + kPollIntervalWithoutLoad;
@@ -145,7 +156,8 @@ ServerLoad ReplicaPool::Load(size_t held) const {
   ServerLoad load{.waiting = static_cast<uint32_t>(held)};
   for (size_t index = 0; index < replicas_.size(); ++index) {
     const ReplicaState& replica = replicas_[index];
-    if (last_offer_ - replica.offered > kLongestAbsence) continue;
+    if (!replica.is_listed || !replica.offered || last_offer_ - *replica.offered > kLongestAbsence)
+      continue;
     const int slots =
         std::min(Slots(replica), reservations_.Capacity(index).value_or(Slots(replica)));
     const int requests = replica.open + replica.others;

@@ -33,6 +33,10 @@ class ReplicaPool {
 
   ReplicaPool(Options options, TimePoint now);
 
+  // Adds a replica, or takes one out of the load and the polls. Its open requests go on.
+  void SetListed(TimePoint now, size_t replica, bool is_listed);
+  [[nodiscard]] int open_requests(size_t replica) const { return replicas_.at(replica).open; }
+
   // Returns nothing if the request must wait. `candidates` are in order of preference, and not
   // empty. `cached` has served the episode's last request, and is preferred to all others.
   [[nodiscard]] std::optional<size_t> Choose(
@@ -40,6 +44,8 @@ class ReplicaPool {
       std::optional<KvReservations::ConversationId> conversation = {});
   // These replicas could take a request now, so they count in Load. Choose includes this.
   void Offer(TimePoint now, std::span<const size_t> replicas);
+  // The replica does not count in Load until its next offer.
+  void Withdraw(size_t replica) { replicas_.at(replica).offered.reset(); }
   [[nodiscard]] bool HasFreeSlot(size_t replica) const;
   // Returns the share of the replica's requests that were running at the last poll.
   [[nodiscard]] double DecodingShare(size_t replica) const {
@@ -67,10 +73,11 @@ class ReplicaPool {
     SlotEstimator estimator;
     int open = 0;
     int others = 0;
+    bool is_listed = true;
     bool has_queue = false;
     double decoding_share = 1;
     bool reports_no_load = false;
-    TimePoint offered{};  // A request could last have gone to this replica at this time.
+    std::optional<TimePoint> offered;  // A request could last have gone to this replica then.
     bool changed = false;
     double turnover_since_poll = 0;
     std::optional<TimePoint> polled;

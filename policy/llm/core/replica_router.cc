@@ -11,11 +11,21 @@ constexpr Duration kAvoidUnavailable = std::chrono::seconds(10);
 // would get all requests that have waited for the weights.
 constexpr Duration kWaitForPreferred = std::chrono::milliseconds(250);
 constexpr Duration kWaitForHealthy = std::chrono::seconds(30);
+constexpr Duration kLongLackOfWeights = std::chrono::seconds(30);
 
 }  // namespace
 
 ReplicaRouter::ReplicaRouter(ReplicaPool::Options options, TimePoint now)
     : pool_(options, now), health_(options.replicas), unavailable_until_(options.replicas) {}
+
+void ReplicaRouter::SetListed(TimePoint now, std::span<const size_t> listed, size_t replicas) {
+  unavailable_until_.resize(replicas);
+  for (size_t replica = 0; replica < replicas; ++replica) {
+    const bool is_listed = std::ranges::count(listed, replica) > 0;
+    pool_.SetListed(now, replica, is_listed);
+    health_.SetListed(replica, is_listed);
+  }
+}
 
 auto ReplicaRouter::StandingOf(TimePoint now, const RoutedRequest& request, size_t replica) const
     -> Standing {
@@ -38,6 +48,11 @@ std::vector<size_t> ReplicaRouter::BestOf(TimePoint now, const RoutedRequest& re
 }
 
 ReplicaRouter::Choice ReplicaRouter::Start(TimePoint now, const RoutedRequest& request) {
+  for (const size_t replica : request.with_weights) lacks_weights_.erase(replica);
+  if (request.with_weights.size() < request.preferred.size())
+    for (const size_t replica : request.preferred)
+      if (std::ranges::count(request.with_weights, replica) == 0)
+        lacks_weights_.try_emplace(replica, Lack{now, now}).first->second.last = now;
   std::vector<size_t> candidates = BestOf(now, request, request.with_weights);
   if (request.with_weights.size() < request.preferred.size())
     if (const size_t wanted = BestOf(now, request, request.preferred).front();
@@ -45,7 +60,7 @@ ReplicaRouter::Choice ReplicaRouter::Start(TimePoint now, const RoutedRequest& r
       const bool has_only_sick = health_.is_sick(candidates.front()) && !health_.is_sick(wanted);
       const TimePoint until =
           request.weights_since + (has_only_sick ? kWaitForHealthy : kWaitForPreferred);
-      if (now < until) return {.ask_again = until};
+      if (now < until && !LacksWeights(wanted)) return {.ask_again = until};
     }
   const auto is_slow = [&](size_t one) { return health_.is_slow(one) && one != request.cached; };
   pool_.Offer(now, candidates);
@@ -87,17 +102,37 @@ bool ReplicaRouter::CanFailOver(TimePoint now, const RoutedRequest& request, siz
   return StandingOf(now, request, ForLookup(now, request)) < StandingOf(now, request, from);
 }
 
-ServerLoad ReplicaRouter::Load(size_t held) const {
-  ServerLoad load = pool_.Load(held);
-  for (uint32_t replica = 0; replica < unavailable_until_.size(); ++replica)
-    if (health_.is_sick(replica))
-      load.sick.push_back({replica, std::string(health_.sickness(replica))});
-  return load;
+std::vector<ReplicaHealth::Finding> ReplicaRouter::Review(TimePoint now) {
+  std::vector<ReplicaHealth::Finding> found = health_.Review(now);
+  for (const ReplicaHealth::Finding& one : found) pool_.Withdraw(one.replica);
+  return found;
 }
 
-bool ReplicaRouter::ShouldMove(TimePoint now, const RoutedRequest& request, size_t from) const {
-  return health_.is_sick(from) &&
-         StandingOf(now, request, ForLookup(now, request)) < Standing::kSick;
+bool ReplicaRouter::LacksWeights(size_t replica) const {
+  const auto lack = lacks_weights_.find(replica);
+  return lack != lacks_weights_.end() &&
+         lack->second.last - lack->second.first >= kLongLackOfWeights;
+}
+
+std::string_view ReplicaRouter::Sickness(size_t replica) const {
+  if (!health_.is_listed(replica)) return "";
+  if (health_.is_sick(replica)) return health_.sickness(replica);
+  return LacksWeights(replica) ? "its puller has not loaded the weights that the others have" : "";
+}
+
+bool ReplicaRouter::ShouldMove(TimePoint now, const RoutedRequest& request, size_t from,
+                               TimePoint began) const {
+  const auto is_better = [&](size_t other) {
+    return other != from && StandingOf(now, request, other) < Standing::kSick &&
+           (!health_.is_slow(other) || health_.is_sick(from));
+  };
+  const auto holds_back = [&] {
+    return health_.is_slow(from) &&
+           now - began > health_.LongestOfPeers(now, from).value_or(Duration::max());
+  };
+  return (health_.is_sick(from) ||
+          (request.keeps_tokens && (!health_.is_listed(from) || holds_back()))) &&
+         std::ranges::any_of(request.with_weights, is_better);
 }
 
 }  // namespace warpsmith

@@ -7,11 +7,17 @@
 //   4. the one that has been unavailable for the longest time.
 // replica_pool.h then chooses by load. A slow replica counts only while no other has a free slot,
 // or if it has the episode's prefix. A conversation goes where the KV cache has room.
+//
+// A running request leaves a sick replica. If it keeps its tokens, it also leaves a replica that
+// the model list has lost, and a slow one once it is older than any recent request of the others.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <span>
+#include <string_view>
 #include <vector>
 
 #include "common/base/clock.h"
@@ -28,6 +34,7 @@ struct RoutedRequest {
   std::optional<size_t> cached = {};      // This replica has served the episode's last request.
   std::optional<KvReservations::ConversationId> conversation = {};
   std::vector<FailedTry> failed = {};
+  bool keeps_tokens = false;  // It does so when it moves.
 };
 
 class ReplicaRouter {
@@ -43,6 +50,9 @@ class ReplicaRouter {
 
   ReplicaRouter(ReplicaPool::Options options, TimePoint now);
 
+  // Takes the replicas of the model list, among all that there have been (replica_roster.h).
+  void SetListed(TimePoint now, std::span<const size_t> listed, size_t replicas);
+
   // If it returns a replica, the try counts as started there.
   [[nodiscard]] Choice Start(TimePoint now, const RoutedRequest& request);
   // A lookup samples nothing, so it takes no slot.
@@ -54,11 +64,18 @@ class ReplicaRouter {
 
   // Returns whether the next try goes to another replica, and so needs no backoff.
   [[nodiscard]] bool CanFailOver(TimePoint now, const RoutedRequest& request, size_t from) const;
-  // Returns whether a running try should be abandoned, to start again on another replica.
-  [[nodiscard]] bool ShouldMove(TimePoint now, const RoutedRequest& request, size_t from) const;
+  // Returns the replicas that have just become sick.
+  [[nodiscard]] std::vector<ReplicaHealth::Finding> Review(TimePoint now);
+  // If this is false, no request should leave the replica.
+  [[nodiscard]] bool IsTroubled(size_t replica) const {
+    return health_.is_sick(replica) || health_.is_slow(replica) || !health_.is_listed(replica);
+  }
+  // Returns whether a running try should go on at another replica.
+  [[nodiscard]] bool ShouldMove(TimePoint now, const RoutedRequest& request, size_t from,
+                                TimePoint began) const;
 
-  // Returns the pool's load with the sick replicas.
-  [[nodiscard]] ServerLoad Load(size_t held) const;
+  // Returns why a listed replica gets no requests, or "".
+  [[nodiscard]] std::string_view Sickness(size_t replica) const;
 
   [[nodiscard]] ReplicaPool& pool() { return pool_; }
   [[nodiscard]] ReplicaHealth& health() { return health_; }
@@ -68,12 +85,19 @@ class ReplicaRouter {
 
   [[nodiscard]] Standing StandingOf(TimePoint now, const RoutedRequest& request,
                                     size_t replica) const;
+  [[nodiscard]] bool LacksWeights(size_t replica) const;
   [[nodiscard]] std::vector<size_t> BestOf(TimePoint now, const RoutedRequest& request,
                                            const std::vector<size_t>& replicas) const;
 
   ReplicaPool pool_;
   ReplicaHealth health_;
   std::vector<TimePoint> unavailable_until_;
+  // For each replica, these are the first and the last of the requests in a row whose weights it
+  // lacked.
+  struct Lack {
+    TimePoint first, last;
+  };
+  std::map<size_t, Lack> lacks_weights_;
 };
 
 }  // namespace warpsmith

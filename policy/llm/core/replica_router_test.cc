@@ -31,7 +31,7 @@ class RoutedFleet {
     double tokens = 0;
     for (const TimePoint end = now_ + time; now_ < end; now_ += kTick) {
       while (requests_.size() < kReplicas * kSlots) AddRequest();
-      sicknesses += static_cast<int>(router.health().Review(now_).size());
+      sicknesses += static_cast<int>(router.Review(now_).size());
       std::erase_if(requests_, [&](Request& request) { return Advance(request, tokens); });
       Probe();
     }
@@ -78,7 +78,8 @@ class RoutedFleet {
     request.done += kTokensPerTick * replicas.at(index).speed;
     std::optional<ReplicaRouter::Reply> reply;
     if (!fails && request.done >= request.length) reply = {0, std::lround(request.length)};
-    if (!reply && !fails && !router.ShouldMove(now_, request.route, index)) return false;
+    if (!reply && !fails && !router.ShouldMove(now_, request.route, index, request.began))
+      return false;
     router.Ended(now_, request.route, index, request.began, reply);
     request.replica.reset();
     if (reply) tokens += request.length;
@@ -133,8 +134,8 @@ TEST(ReplicaRouter, ASickReplicaCostsItsShareAndReturnsByItself) {
       const double healthy = fleet.Run(kPhase);
       fleet.replicas[1] = sick;
       EXPECT_GT(fleet.Run(kPhase), 0.85 * 0.75 * healthy);
-      EXPECT_THAT(fleet.router.Load(0).sick,
-                  testing::ElementsAre(testing::Field(&SickReplica::index, 1U)));
+      for (size_t replica = 0; replica < RoutedFleet::kReplicas; ++replica)
+        EXPECT_EQ(fleet.router.Sickness(replica).empty(), replica != 1);
       fleet.replicas[1] = {};
       EXPECT_GT(fleet.Run(kPhase), 0.85 * healthy);
       EXPECT_FALSE(fleet.router.health().is_sick(1));
@@ -151,6 +152,43 @@ TEST(ReplicaRouter, ARequestWaitsOnlyBrieflyForTheWeightsOfItsPreferredReplica) 
   EXPECT_EQ(early.replica, std::nullopt);
   EXPECT_LT(early.ask_again, loaded + seconds(1));
   EXPECT_EQ(router.Start(early.ask_again, request).replica, 1U);
+}
+
+TEST(ReplicaRouter, OnlyARequestThatKeepsItsTokensLeavesARemovedReplica) {
+  const TimePoint now = TimePoint() + seconds(1);
+  ReplicaRouter router({.replicas = 2}, now);
+  router.SetListed(now, std::vector<size_t>{1}, 2);
+  RoutedRequest request{.preferred = {1}, .with_weights = {1}};
+  EXPECT_FALSE(router.ShouldMove(now, request, 0, now));
+  request.keeps_tokens = true;
+  EXPECT_TRUE(router.ShouldMove(now, request, 0, now));
+  EXPECT_FALSE(router.ShouldMove(now, request, 1, now));
+}
+
+TEST(ReplicaRouter, AnUnansweredPollIsSicknessOnlyBesideThePeersReplies) {
+  TimePoint now = TimePoint() + seconds(1);
+  ReplicaHealth health(2);
+  health.PollStarted(now, 0);
+  for (int reply = 0; reply < 16; ++reply) {
+    EXPECT_THAT(health.Review(now += seconds(1)), testing::IsEmpty());
+    health.Replied(now, 1, {seconds(1), 100}, {});
+  }
+  EXPECT_THAT(health.Review(now), testing::SizeIs(1));
+  EXPECT_TRUE(health.is_silent(0));
+}
+
+TEST(ReplicaRouter, NamesAReplicaWhosePullerHasLongLoadedNothing) {
+  const TimePoint now = TimePoint() + seconds(1);
+  ReplicaRouter router({.replicas = 2}, now);
+  const auto sickness_after = [&](Duration time, std::vector<size_t> with_weights) {
+    EXPECT_TRUE(
+        router.Start(now + time, {.preferred = {0, 1}, .with_weights = std::move(with_weights)})
+            .replica);
+    return std::string(router.Sickness(0));
+  };
+  EXPECT_EQ(sickness_after(seconds(0), {1}), "");
+  EXPECT_THAT(sickness_after(seconds(60), {1}), testing::HasSubstr("its puller"));
+  EXPECT_EQ(sickness_after(seconds(61), {0, 1}), "");
 }
 
 }  // namespace

@@ -38,6 +38,11 @@ def _training_points(history: Mapping[str, Any]) -> Iterator[Scalar]:
                     is_measured = False
                 if name != "step" and is_measured and type(value) in (int, float):
                     yield f"train/{name}", report["step"], value
+            standardized = (report.get("rollouts") or {}).get("standardized", {})
+            for name in ("reward", "correct"):
+                if groups := standardized.get(name, {}).get("groups"):
+                    mean = standardized[name]["sum"] / groups
+                    yield f"train/mix_adjusted_{name}", report["step"], mean
 
 
 def _throughput_points(history: Mapping[str, Any]) -> Iterator[Point]:
@@ -46,7 +51,7 @@ def _throughput_points(history: Mapping[str, Any]) -> Iterator[Point]:
     for report in history["steps"]:
         measured = report.get("throughput") or {}
         for name, value in measured.items():
-            if name not in ("steps", "seconds") and type(value) in (int, float):
+            if name not in ("steps", "seconds", "last_step") and type(value) in (int, float):
                 yield f"throughput/{name}", report["step"], value
         if measured.get("advice"):
             text = f"{measured['bottleneck']}: {measured['advice']}"

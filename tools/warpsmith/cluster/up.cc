@@ -11,8 +11,10 @@
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
+#include <map>
 #include <memory>
 #include <mutex>
+#include <set>
 
 #include "common/base/descriptors.h"
 #include "common/base/unique_fd.h"
@@ -93,6 +95,7 @@ class House {
     while (status && !Stopping() && (!command_ || command_->running())) {
       WaitForStop(signals_, std::chrono::milliseconds(500));
       status = socket_directory_.Restore().and_then([this] { return model_sockets_.Restore(); });
+      StartPullersOfNewReplicas();
     }
     const std::optional<ExitReport> exit = command_ ? command_->Wait(Duration{}) : std::nullopt;
     command_.reset();
@@ -223,21 +226,44 @@ class House {
   // Starts the embedded server and the puller, unless the list names external ones.
   void StartReplica(const ModelServer& model, size_t index) {
     const Replica& replica = model.replicas[index];
-    std::string name = ReplicaName(model, index);
+    const std::string name = ReplicaName(model, index);
     if (model.embedded) {
       SubprocessOptions options = EmbeddedServerCommand(model, replica);
       options.stdout_path = options.stderr_path = directory_ / "logs" / ("model-" + name + ".log");
       model_servers_.push_back(KeepServer("model-" + name, options, replica.server.socket));
     }
-    if (!StartsPuller(model, index)) return;
-    name = "puller-" + name;
+    if (StartsPuller(model, index)) StartPuller(model, index, "puller-" + name);
+  }
+
+  // The list may have changed when a puller restarts, so it gets a `url` instead of an index.
+  void StartPuller(const ModelServer& model, size_t index, const std::string& name) {
+    const Replica& replica = model.replicas[index];
     const std::string relay =
         model.replicas.size() > 1 ? "ipc://" + replica.puller.socket + ".relay" : "";
-    const SubprocessOptions options =
-        WithLog(name, {puller_program_, "--model", model.name, "--replica", std::to_string(index),
-                       "--listen", replica.puller.socket, "--directory", directory_ / name,
-                       "--keys", KeyOf("worker"), "--relay", relay});
+    const SubprocessOptions options = WithLog(
+        name, {puller_program_, "--model", model.name, model.embedded ? "--replica" : "--server",
+               model.embedded ? std::to_string(index) : replica.server.url, "--listen",
+               replica.puller.socket, "--directory", directory_ / name, "--keys", KeyOf("worker"),
+               "--relay", relay});
     model_servers_.push_back(KeepServer(name, options, replica.puller.socket));
+    puller_sockets_[model.name].insert(replica.puller.socket);
+  }
+
+  // A removed replica's puller stays, because the replica may still have requests.
+  void StartPullersOfNewReplicas() {
+    if (puller_sockets_.empty()) return;
+    const auto edited = LoadModels(OwnOrShippedFile(options_.models), {.samples = false});
+    for (const auto& [name, model] : edited.value_or(ModelList())) {
+      const auto started = puller_sockets_.find(name);
+      if (started == puller_sockets_.end() || model.embedded) continue;
+      for (size_t index = 0; index < model.replicas.size(); ++index) {
+        if (!StartsPuller(model, index) ||
+            started->second.contains(model.replicas[index].puller.socket))
+          continue;
+        const std::string folder = "puller-" + ReplicaName(model, started->second.size());
+        if (MakeOwnerOnlyDirectory(directory_ / folder)) StartPuller(model, index, folder);
+      }
+    }
   }
 
   // `settings`: a process reads DIRECTORY/<settings>.toml where the user put one.
@@ -521,6 +547,7 @@ class House {
   std::string found_by_;  // Describes how other commands find this cluster.
   SocketFolder socket_directory_, model_sockets_;
   ModelList models_;
+  std::map<std::string, std::set<std::string>> puller_sockets_;  // The key is the model's name.
   fs::path redis_socket_;
   mutable std::mutex mutex_;  // of address_, failure_ and notices
   std::string address_;

@@ -9,8 +9,10 @@ namespace warpsmith {
 std::string ThroughputSummary(const RunStatus& status) {
   if (!status.throughput) return "";
   const RunThroughput& measured = *status.throughput;
-  std::string text = fmt::format("  throughput over {} step{}: {:.2f} episodes/s", measured.steps,
-                                 measured.steps == 1 ? "" : "s", measured.episodes_per_s);
+  std::string steps = fmt::format("{} step{}", measured.steps, measured.steps == 1 ? "" : "s");
+  if (measured.last_step > 0) steps += fmt::format(" up to step {}", measured.last_step);
+  std::string text =
+      fmt::format("  throughput over {}: {:.2f} episodes/s", steps, measured.episodes_per_s);
   if (measured.episodes_per_s < 1)
     text += fmt::format(" ({:.0f} an hour)", 3600 * measured.episodes_per_s);
   if (measured.servers_busy) text += fmt::format(", {:.0f} reply tokens/s", measured.tokens_per_s);

@@ -1,0 +1,130 @@
+#include "coordinator/core/lagging_devices.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "common/model/episodes/agent_steps.h"
+#include "common/model/runs/policy_kind.h"
+
+namespace warpsmith {
+namespace {
+
+constexpr int64_t kLagVerdictsPerDevice = 32;
+// A worker gives a device so many evaluations at once, and runs them even if their jobs move.
+constexpr size_t kEvaluationsAtDevice = 8;
+constexpr int64_t kHangVerdictsPerDevice = 96;  // These follow the first ones.
+constexpr Duration kHangBesideIdleDevice = std::chrono::minutes(5);
+constexpr uint32_t kMostLagDoublings = 4;
+// A review reads the whole queue, so it waits until this share of it has been replaced.
+constexpr int64_t kLagReviewsPerQueue = 16;
+constexpr Duration kLagReviewPeriod = std::chrono::seconds(1);
+
+}  // namespace
+
+void LaggingDevices::Review(TimePoint now) {
+  bool has_changed = false;
+  for (const RunId id : std::exchange(state_.runs_with_new_steps, {})) runs_.try_emplace(id);
+  for (auto next = runs_.begin(); next != runs_.end();) {
+    auto& [id, lag] = *next;
+    const auto live = state_.live.find(id);
+    const VerdictQueue* queue = live != state_.live.end() ? &live->second->verdicts : nullptr;
+    if (queue == nullptr || queue->size() == 0) {
+      has_changed |= !lag.lagging.empty();
+      next = runs_.erase(next);
+      continue;
+    }
+    ++next;
+    if (queue->arrivals() < lag.next_arrival && now < lag.next_time) continue;
+    lag.next_arrival = queue->arrivals() + 1 + (queue->size() / kLagReviewsPerQueue);
+    lag.next_time = now + kLagReviewPeriod;
+    const std::set<Device> lagging = ReviewRun(now, *live->second);
+    has_changed |= std::exchange(lag.lagging, lagging) != lagging;
+  }
+  if (has_changed) Publish(now);
+}
+
+auto LaggingDevices::DevicesOf(TimePoint now, const TrainingRun& run) const -> std::set<Device> {
+  std::set<Device> devices;
+  if (!run.device()) return devices;
+  const DeviceWish wish = run.Wish(*run.device());
+  for (const auto& [id, worker] : state_.workers.all()) {
+    if (worker.leaving || state_.workers.torpid(worker, now) || !worker.Can(run.spec().policy))
+      continue;
+    for (int32_t index = 0; index < std::ssize(worker.offer.devices); ++index)
+      if (wish.Suits(worker.offer.devices[static_cast<size_t>(index)], worker.offer) &&
+          (!worker.closed.contains(index) || worker.lagging.contains(index)))
+        devices.emplace(id, index);
+  }
+  return devices;
+}
+
+auto LaggingDevices::ReviewRun(TimePoint now, const TrainingRun& run) -> std::set<Device> {
+  const std::vector<VerdictQueue::Waiting> all = run.verdicts.OldestFirst();
+  if (std::ranges::none_of(all, [&](const VerdictQueue::Waiting& one) {
+        return one.judged_elsewhere >= kLagVerdictsPerDevice ||
+               now - one.since >= kHangBesideIdleDevice;
+      }))
+    return {};
+  std::map<Device, std::vector<VerdictQueue::Waiting>> queues;
+  for (const VerdictQueue::Waiting& waiting : all)
+    if (const Lease* lease = state_.leases.Find(waiting.job); lease && lease->confirmed())
+      queues[waiting.device].push_back(waiting);
+  std::set<Device> others = DevicesOf(now, run), lagging;
+  const int64_t peers = std::max<int64_t>(std::ssize(others) - 1, 1);
+  const bool has_idle_device =
+      std::ranges::any_of(others, [&](const Device& other) { return !queues.contains(other); });
+  std::vector<JobId> moving;
+  for (const auto& [device, queue] : queues) {
+    // A device serves its jobs in rounds, so the others' queues alone explain some of the wait.
+    const int64_t limit =
+        (kLagVerdictsPerDevice * peers) + (2 * (std::ssize(all) - std::ssize(queue)));
+    const auto hangs = [&](const VerdictQueue::Waiting& one) {
+      const int factor = 1 << std::min(state_.jobs.Find(one.job)->attempt - 1, kMostLagDoublings);
+      if (run.AwaitsPreparation(one.job) && one.judged_here > 0) return false;
+      return one.judged_elsewhere >= limit + (kHangVerdictsPerDevice * peers * factor) ||
+             (has_idle_device && one.judged_here == 0 && !run.AwaitsPreparation(one.job) &&
+              now - one.since >= factor * kHangBesideIdleDevice);
+    };
+    const auto lags = [&](const VerdictQueue::Waiting& one) {
+      const bool is_late = one.judged_elsewhere >= limit && !run.AwaitsPreparation(one.job) &&
+                           one.judged_elsewhere > peers * one.judged_here;
+      return is_late || (one.judged_here == 0 && hangs(one));
+    };
+    if (std::ranges::none_of(queue, lags)) continue;
+    lagging.insert(device);
+    others.erase(device);
+    for (size_t place = 0; place < queue.size(); ++place)
+      if (place >= kEvaluationsAtDevice || hangs(queue[place])) moving.push_back(queue[place].job);
+  }
+  if (others.empty()) return {};
+  if (!AgentOf(PolicyOf(run.spec())).empty()) return lagging;
+  for (const JobId id : moving) {
+    Job& job = *state_.jobs.Find(id);
+    const Lease lease = *state_.leases.Find(id);
+    const auto can_take = [&](const Device& other) {
+      return job.model.empty() ||
+             state_.workers.Find(other.first)->DeviceModel(other.second) == job.model;
+    };
+    if (std::ranges::none_of(others, can_take)) continue;
+    outbox_.Say("episode_moved",
+                {{"job", std::to_string(id.value())}, {"worker", lease.worker.value()}});
+    job.avoid.insert(lease.worker);
+    lifecycle_.TellCancelled(lease);
+    lifecycle_.HandBack(now, job);
+  }
+  return lagging;
+}
+
+void LaggingDevices::Publish(TimePoint now) {
+  std::map<WorkerId, std::set<int32_t>> of_worker;
+  for (const auto& [id, lag] : runs_)
+    for (const auto& [worker, device] : lag.lagging) of_worker[worker].insert(device);
+  for (auto& [id, worker] : state_.workers.all())
+    if (worker.lagging != of_worker[id]) {
+      worker.lagging = of_worker[id];
+      fleet_.CloseDevices(now, worker);
+      state_.vacancies.Changed(worker);
+    }
+}
+
+}  // namespace warpsmith
