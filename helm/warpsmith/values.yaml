@@ -299,7 +299,7 @@ training:
     kind: embedded
     # The server's image. It is required for vllm and sglang.
     image: ""
-    # Each replica is a server with its puller. A change restarts the learner and the workers, and the runs continue.
+    # Each replica is a server with its puller. Workers follow a change, also by `kubectl scale`, and nothing restarts.
     replicas: 1
     # Prepares vllm or sglang for runs with `tuning: full` instead of `tuning: lora`.
     fullWeights: false

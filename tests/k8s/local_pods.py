@@ -1,7 +1,8 @@
 """Runs the rendered pods as local processes, with the chart's own commands, files and variables.
 
 Each pod gets a loopback address and a folder per volume. These replace the DNS names, the wildcard
-address and the mount paths. Images, probes and network policies play no part.
+address and the mount paths. Only the Service of the replicas is a real name, which nss_wrapper
+resolves to the running servers. Images, probes and network policies play no part.
 """
 
 import contextlib
@@ -35,6 +36,7 @@ class LocalPods:
         self._hosts: dict[str, str] = {}
         network = f"127.{random.randrange(1, 255)}.{random.randrange(255)}"
         services = {name: each for (kind, name), each in objects.items() if kind == "Service"}
+        services.pop("replicas", None)
         for (kind, name), each in objects.items():
             if kind not in ("StatefulSet", "Deployment"):
                 continue
@@ -108,6 +110,8 @@ class LocalPods:
         arguments = [re.sub(r"\$\((\w+)\)", lambda found: env[found[1]], a) for a in arguments]
         words = [program, *(self._localize(word, pod, container) for word in arguments)]
         command, env = self._invocation(pod, container["image"], words, env)
+        if pod.startswith("worker-"):
+            env |= {"LD_PRELOAD": "libnss_wrapper.so", "NSS_WRAPPER_HOSTS": str(self._publish())}
         with (self._folder / f"{pod}.log").open("a") as log:
             return subprocess.Popen(
                 command,
@@ -119,6 +123,13 @@ class LocalPods:
                 start_new_session=True,
                 preexec_fn=die_with_parent,
             )
+
+    def _publish(self) -> Path:
+        """Writes the addresses of the running servers, and returns that file."""
+        servers = [self.address[pod] for pod in self._running if pod.startswith("server-")]
+        text = "".join(f"{address} warpsmith-replicas\n" for address in servers)
+        (self._folder / "hosts.new").write_text(text)
+        return (self._folder / "hosts.new").replace(self._folder / "hosts")
 
     def create_keys(self) -> Path:
         """Creates the Secret that the chart's Job would, and returns its folder."""
@@ -138,6 +149,7 @@ class LocalPods:
         for container in self._specs[pod].get("initContainers", []):
             assert self._launch(pod, {"env": []} | container).wait() == 0, container["name"]
         self._running[pod] = [self._launch(pod, each) for each in self._specs[pod]["containers"]]
+        self._publish()
 
     def kill(self, pod: str) -> None:
         """Kills a pod's containers. Its volumes remain for their restart."""
@@ -145,6 +157,7 @@ class LocalPods:
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(process.pid, signal.SIGKILL)
             process.wait()
+        self._publish()
 
     def delete(self, pod: str) -> None:
         """Kills a pod without a grace period. Only its claims remain."""

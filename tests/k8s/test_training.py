@@ -61,10 +61,13 @@ def test_the_model_list_names_each_pod_by_a_headless_service(objects: Objects) -
         assert objects["Service", name]["spec"]["clusterIP"] == "None"
         return [f"warpsmith-{name}-{i}.warpsmith-{name}" for i in range(spec["replicas"])]
 
-    assert model["url"] == [f"http://{host}:8000/v1" for host in hosts("server")]
-    assert model["puller"] == [f"http://{host}:7412" for host in hosts("server")]
+    replicas = objects["Service", "replicas"]["spec"]
+    assert (replicas["clusterIP"], replicas.get("publishNotReadyAddresses")) == ("None", None)
+    assert replicas["selector"].items() <= pods(objects)["server"]["metadata"]["labels"].items()
+    assert (model["url"], model["discover"]) == ("http://warpsmith-replicas:8000/v1", True)
+    assert model["puller"] == "http://warpsmith-replicas:7412"
     assert model["train_hosts"] == hosts("trainer")
-    assert (len(model["url"]), len(model["train_hosts"]), model["ranks"]) == (4, 1, 8)
+    assert (len(hosts("server")), len(model["train_hosts"]), model["ranks"]) == (4, 1, 8)
     rendezvous = objects["Service", model["train_address"].removeprefix("warpsmith-")]["spec"]
     assert rendezvous["clusterIP"] == "None"
     assert rendezvous["selector"].items() <= pods(objects)["learner"]["metadata"]["labels"].items()
@@ -135,7 +138,7 @@ def test_a_pod_with_a_proxy_reaches_the_servers_directly(objects: Objects) -> No
 
     proxied = with_variables(HTTP_PROXY="http://proxy:3128", NO_PROXY=".lab, 10.0.0.0/8")
     model = tomllib.loads(proxied["ConfigMap", "models"]["data"]["models.toml"])["coder"]
-    direct = [*model["url"], *model["puller"], "http://127.0.0.1:8000", "http://store.lab"]
+    direct = [model["url"], model["puller"], "http://127.0.0.1:8000", "http://store.lab"]
     direct += [variables(proxied, "keys")[0]["SECRET"], "https://warpsmith-gateway"]
     for pod in ("worker-h200", "learner", "server", "keys", "test"):
         for each in variables(proxied, pod):
@@ -147,12 +150,10 @@ def test_a_pod_with_a_proxy_reaches_the_servers_directly(objects: Objects) -> No
     assert variables(with_variables(all_proxy="a", no_proxy="*"), "learner")[0]["no_proxy"] == "*"
 
 
-def test_scaling_the_servers_restarts_their_clients_but_no_server_or_trainer(
-    objects: Objects,
-) -> None:
+def test_scaling_the_servers_restarts_nothing(objects: Objects) -> None:
     before = pods(objects)
     after = pods(render(example("gpu-pools"), GPU_TRAINING, servers(replicas=5)))
-    assert {name for name in before if before[name] != after[name]} == {"learner", "worker-h200"}
+    assert before == after
 
 
 # docs/training-at-scale.md lists what each server needs for each kind of tuning.

@@ -65,7 +65,8 @@ def release(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Release]:
     with contextlib.ExitStack() as stack:
         for pod in made.pods.address:
             stack.callback(made.pods.delete, pod)
-            made.pods.start(pod)
+            if pod != "server-1":
+                made.pods.start(pod)
         yield made
 
 
@@ -110,6 +111,9 @@ def test_training_loses_nothing_when_each_pod_is_deleted_once(release: Release) 
     release.call("tiny-model", SUITE, "claims/models/tiny", PRETRAINING, coordinator)
     release.call("run", "--detach", RUN)
     release.await_run("the first step", lambda run: run["version"]["step"])
+    release.pods.start("server-1")  # The operator scales the servers up.
+    scaled = release.folder / "server-1.log"
+    release.await_run("the new server's weights", lambda _: "weights_loaded" in scaled.read_text())
     check_dashboard(release)
 
     for pod in release.pods.address:

@@ -315,7 +315,7 @@ groups:
         annotations:
           summary: Workers keep handing episodes back, usually because no model server has the run's weights.
 
-      # A [replica](docs/models.md#model-list) has hung, failed or been far slower than the others for five minutes. They
+      # A [replica](docs/models.md#replicas) has hung, failed or been far slower than the others for five minutes. They
       # take its episodes. `warpsmith status RUN` gives the reason. Check that server and its GPUs. The workers use it again
       # once it answers in time.
       - alert: WarpsmithReplicaSick

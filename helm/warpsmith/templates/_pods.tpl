@@ -92,7 +92,7 @@ reach them, and would see the model's key. A list that is `*` or comes from anot
 {{- end }}
 {{- if and $hasProxy (not $isFixed) }}
 {{- $name := include "warpsmith.name" (first .) }}
-{{- $own := list "localhost" "127.0.0.1" (printf ".%s-server" $name) (printf "%s-gateway" $name) "kubernetes.default.svc" "kubernetes.default.svc.cluster.local" }}
+{{- $own := list "localhost" "127.0.0.1" (printf ".%s-server" $name) (printf "%s-replicas" $name) (printf "%s-gateway" $name) "kubernetes.default.svc" "kubernetes.default.svc.cluster.local" }}
 {{- $list := concat $hosts $own | compact | uniq | join "," }}
 {{- $_ := set $container "env" (concat $others (list (dict "name" "no_proxy" "value" $list) (dict "name" "NO_PROXY" "value" $list))) }}
 {{- end }}

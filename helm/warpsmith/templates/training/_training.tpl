@@ -84,13 +84,7 @@ files/server-flags.txt has the flags, and describes its format.
 {{- define "warpsmith.models" -}}
 {{- $name := include "warpsmith.name" . }}
 {{- $training := .Values.training }}
-{{- $urls := list }}
-{{- $pullers := list }}
-{{- range until (int $training.servers.replicas) }}
-{{- $urls = append $urls (printf "http://%s-server-%d.%s-server:8000/v1" $name . $name) }}
-{{- $pullers = append $pullers (printf "http://%s-server-%d.%s-server:7412" $name . $name) }}
-{{- end }}
-{{- $entry := dict "url" $urls "puller" $pullers "model" $training.model "ranks" (int $training.ranks) "train_device" (include "warpsmith.device" (list $training.device .Values.learner.resources)) }}
+{{- $entry := dict "discover" true "url" (printf "http://%s-replicas:8000/v1" $name) "puller" (printf "http://%s-replicas:7412" $name) "model" $training.model "ranks" (int $training.ranks) "train_device" (include "warpsmith.device" (list $training.device .Values.learner.resources)) }}
 {{- if gt (int $training.nodes) 1 }}
 {{- $hosts := list }}
 {{- range until (sub $training.nodes 1 | int) }}
@@ -103,7 +97,7 @@ files/server-flags.txt has the flags, and describes its format.
 {{- dict $training.model (merge $entry (include "warpsmith.modelEntry" . | fromJson) (include "warpsmith.modelSettings" . | fromJson)) | merge (deepCopy ($training.rewardFunctions | default dict)) | toToml }}
 {{- end }}
 
-{{/* Renders a puller's model list, given $. It names no other pod, so scaling does not restart the servers. */}}
+{{/* Renders a puller's model list, given $. It names only the server beside it. */}}
 {{- define "warpsmith.pullerModels" -}}
 {{- $entry := dict "url" "http://127.0.0.1:8000/v1" }}
 {{- if eq .Values.training.servers.kind "sglang" }}

@@ -5,7 +5,20 @@
 {{- $servers := $training.servers }}
 {{- $checksum := dict "annotations" (dict "checksum/models" (print (include "warpsmith.pullerModels" .) (include "warpsmith.filesText" .) | sha256sum)) }}
 {{- $pod := include "warpsmith.podSettings" (list . (include "warpsmith.withCache" (list . "") | fromJson) $checksum $servers.pod) | fromJson }}
-# Workers choose a replica themselves, so each pod has its own name.
+# Workers choose a replica themselves among this name's addresses, which are those of the ready pods.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-replicas
+  labels: {{- include "warpsmith.labels" $who | nindent 4 }}
+spec:
+  clusterIP: None
+  selector: {{- include "warpsmith.selector" $who | nindent 4 }}
+  ports:
+    - {name: model, port: 8000, targetPort: model}
+    - {name: puller, port: 7412, targetPort: puller}
+---
+# Pullers relay weights to each other, so each pod has its own name.
 apiVersion: v1
 kind: Service
 metadata:
@@ -45,6 +58,9 @@ spec:
 {{- $puller := include "warpsmith.podSettings" (list . $servers.pod) | fromJson }}
 {{- $command := include "warpsmith.serverCommand" . | fromJson }}
 {{- include "warpsmith.chown" (list . "puller" $servers.resources "cache") }}
+{{- /* The cluster's DNS may name a deleted pod for 30 s. The workers then move its replies. */}}
+{{- $drain := dict "preStop" (dict "exec" (dict "command" (list "sleep" "40"))) }}
+terminationGracePeriodSeconds: 60
 containers:
   - name: warpsmith-server  # Alerts and dashboards select this name.
     {{- if $servers.image }}
@@ -95,6 +111,7 @@ containers:
       periodSeconds: 30
       timeoutSeconds: 20
       failureThreshold: 20
+    lifecycle: {{ toJson $drain }}
     resources: {{- toYaml $servers.resources | nindent 6 }}
     volumeMounts:
       - {name: tmp, mountPath: /tmp}
@@ -123,6 +140,7 @@ containers:
       httpGet: {path: /healthz, port: puller}
       periodSeconds: 5
       timeoutSeconds: 5
+    lifecycle: {{ toJson $drain }}
     resources:
       requests: {cpu: 100m, memory: 128Mi}
       limits: {memory: 2Gi}
