@@ -81,6 +81,8 @@ if(WARPSMITH_TORCH)
     PROPERTIES LABELS "benchmark,integration" TIMEOUT 600 ${with_venv})
   warpsmith_python_test(benchmark.throughput_advice ${here}/throughput/advice ${bin}
     PROPERTIES ${full} TIMEOUT 3600 ${with_venv})
+  warpsmith_python_test(benchmark.throughput_tenants ${here}/throughput/tenants ${bin}
+    PROPERTIES ${full} TIMEOUT 3600 ${with_venv})
   warpsmith_python_test(benchmark.throughput_plan ${here}/throughput/plan --skip-bounded ${bin}
     PROPERTIES ${full} TIMEOUT 3600 ${with_venv})
 endif()

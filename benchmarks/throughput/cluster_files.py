@@ -8,13 +8,21 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from completion_routes import BASE_MODEL
 from scenarios import Scenario
-from vllm_routes import BASE_MODEL
 
 STATE = "state"
 # The stand-ins listen on these sockets.
 ENGINE_SOCKET = "engine"
 CLOCK_SOCKET = "clock"
+
+
+def server_url(port: int) -> str:
+    return f"http://127.0.0.1:{port}/v1"
+
+
+def run_file_name(tenant: int) -> str:
+    return f"run-{tenant}.yaml" if tenant else "run.yaml"
 
 
 def _toml(settings: Mapping[str, Any]) -> str:
@@ -45,12 +53,12 @@ def _held_out_tasks(scenario: Scenario, seed: int) -> list[int]:
     return random.Random(seed).sample(numbers, count)
 
 
-def _run_file(scenario: Scenario, seed: int) -> str:
+def _run_file(scenario: Scenario, seed: int, tenant: int) -> str:
     """The run file describes the job, and has no setting that concerns scheduling."""
     job = scenario.job
     run: dict[str, Any] = {
         "run": "throughput",
-        "suites": ["train.yaml"],
+        "suites": [f"train-{tenant}.yaml"],
         "device": "simulated",
         "seed": seed,
         "policy": {
@@ -63,6 +71,8 @@ def _run_file(scenario: Scenario, seed: int) -> str:
         "algorithm": {"turns": job.turns, "group": job.group, "batch_episodes": job.batch},
         "budget": {"evaluations": job.steps * job.batch * job.turns or 10**8},
     }
+    if scenario.tenant_weights:
+        run["tenant"] = f"tenant-{tenant}"
     if job.tool_calls:
         run["policy"] |= {"tools": ["measure"], "tool_calls": job.tool_calls}
     if job.validation_steps:
@@ -99,15 +109,13 @@ def write_files(
         "base": f"./{BASE_MODEL}",
         "prompts": "prompts",
         "dialect": "vllm",
-        "url": [f"http://127.0.0.1:{port}/v1" for port in ports],
+        "url": [server_url(port) for port in ports],
     }
     worker = {
         "simulated_devices": hardware.evaluators // hardware.workers,
         "simulated_clock": str(sockets / CLOCK_SOCKET),
     }
     files = {
-        "run.yaml": _run_file(scenario, seed),
-        "train.yaml": _suite("train", range(scenario.job.tasks)),
         "held_out.yaml": _suite("held_out", _held_out_tasks(scenario, seed)),
         "models.toml": "[model]\n" + _toml(model | settings.get("model", {})),
         # Short prompts save CPU time. The servers take their lengths from the workload.
@@ -118,6 +126,10 @@ def write_files(
         f"{STATE}/learner.toml": _toml(settings.get("learner", {})),
         "python": _python_wrapper(sockets / ENGINE_SOCKET),
     }
+    for tenant in range(scenario.runs):
+        files[run_file_name(tenant)] = _run_file(scenario, seed, tenant)
+        tasks = range(tenant, scenario.job.tasks, scenario.runs)
+        files[f"train-{tenant}.yaml"] = _suite("train", tasks)
     for name, text in files.items():
         (folder / name).parent.mkdir(exist_ok=True)
         (folder / name).write_text(text, encoding="utf-8")

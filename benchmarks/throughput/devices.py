@@ -1,12 +1,13 @@
 """The servers, evaluators and trainer of a cluster, with a record of their work."""
 
 import heapq
+from collections.abc import Sequence
 from dataclasses import dataclass
 
-from evaluators import EvaluatorRecord
+from evaluators import EvaluatorRecord, Worker
 from model_server import ModelServer, Usage
 from scenarios import Scenario
-from sickness import schedule_sickness
+from sickness import Puller, Victim, schedule_sickness
 from virtual_clock import Action, VirtualClock
 from workload import Episode, Workload
 
@@ -33,18 +34,30 @@ class Devices:
 
     def __init__(self, scenario: Scenario, seed: int) -> None:
         self.hardware = scenario.hardware
+        self.runs = scenario.runs
         self.clock = VirtualClock()
         self.workload = Workload(scenario.job, seed)
         self.servers = [
             ModelServer(self.hardware, scenario.job, self.clock)
             for _ in range(self.hardware.replicas)
         ]
-        schedule_sickness(scenario, self.servers, self.clock, seed)
-        # The servers keep this share of their capacity after the warm-up.
-        self.working_share = 1 - (1 - scenario.sickness.share_left) / self.hardware.replicas
+        self.pullers = [Puller() for _ in self.servers]
+        self.evaluators = EvaluatorRecord()
+        self.workers = [
+            Worker(self.hardware, self.clock, self.evaluators) for _ in range(self.hardware.workers)
+        ]
+        victims: dict[str, Sequence[Victim]] = {
+            "replica": self.servers,
+            "puller": self.pullers,
+            "worker": self.workers,
+        }
+        sickness = scenario.sickness
+        self.victim = schedule_sickness(scenario, victims[sickness.role], self.clock, seed)
+        # This role keeps this share of its capacity after the warm-up.
+        self.sick_role = "evaluators" if sickness.role == "worker" else "servers"
+        self.working_share = 1 - (1 - sickness.share_left) / len(victims[sickness.role])
         self.episodes: list[Episode] = []
         self.steps: list[Step] = []
-        self.evaluators = EvaluatorRecord()
         self._evaluators_free_at = [0.0] * self.hardware.evaluators
         self._trainer_s = 0.0
         self.start = self._now()

@@ -35,6 +35,7 @@ class EngineRoutes:
     def __init__(self, devices: Devices, pacer: Pacer) -> None:
         self._devices, self._pacer = devices, pacer
         self._weights_file = ""
+        self._steps = [0] * devices.runs
         handlers = {
             "/load": self._load,
             "/update": self._update,
@@ -54,7 +55,8 @@ class EngineRoutes:
         episodes = [devices.episodes[number] for number in _episode_numbers(await http.body())]
         await self._pacer.wait_for(partial(devices.train, episodes))
         tokens = sum(r.prompt_tokens + r.tokens for one in episodes for r in one.replies)
-        step = len(devices.steps)
+        run = episodes[0].task % devices.runs if episodes else 0
+        step = self._steps[run] = self._steps[run] + 1
         return JSONResponse({"step": step, "updates": step, "tokens": tokens})
 
     async def _save(self, http: Request) -> Response:

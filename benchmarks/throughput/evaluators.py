@@ -4,6 +4,7 @@ import heapq
 import math
 from collections import Counter
 from dataclasses import dataclass, field
+from functools import partial
 
 from scenarios import Hardware
 from virtual_clock import Action, VirtualClock
@@ -33,17 +34,35 @@ class Worker:
         self._builders_free_at = [0.0] * (gpus * hardware.baseline_builders)
         self._prepared_at: dict[int, float] = {}
         self._built_at: dict[int, float] = {}
+        self.fails = False
+        self._slowdown = 1.0
+        self._held: list[Action] | None = None  # It is a list while the GPUs hang.
+
+    def slow_down(self, factor: float) -> None:
+        self._slowdown = factor
+
+    def fail(self) -> None:
+        self.fails = True
+
+    def set_silent(self, is_silent: bool) -> None:
+        """Only the GPUs hang. The worker's process goes on, and renews its leases."""
+        held, self._held = self._held or [], [] if is_silent else None
+        for order in held:
+            order()
 
     def occupy(self, gpu: int, task: int, evaluates: bool, done: Action) -> None:
         """The GPU prepares the task if that is new to the worker, and then `evaluates` a kernel."""
+        if self._held is not None:
+            self._held.append(partial(self.occupy, gpu, task, evaluates, done))
+            return
         hardware, clock, record = self._hardware, self._clock, self._record
         start = end = max(clock.now, self._gpus_free_at[gpu])
         prepares = self._prepared_at.get(task, math.inf) > start
         if prepares:
-            end += hardware.new_task_s
+            end += self._slowdown * hardware.new_task_s
             self._prepared_at[task] = min(end, self._prepared_at.get(task, math.inf))
         if evaluates:
-            end += hardware.evaluation_s
+            end += self._slowdown * hardware.evaluation_s
         self._gpus_free_at[gpu] = end
         self._open_orders[gpu] += 1
         more_may_wait = self._open_orders[gpu] >= _ORDERS_AT_ONCE

@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 import uvicorn
-from cluster_files import CLOCK_SOCKET, ENGINE_SOCKET, STATE, write_files
+from cluster_files import CLOCK_SOCKET, ENGINE_SOCKET, STATE, run_file_name, server_url, write_files
 from engine_routes import EngineRoutes
 from pacing import Pacer, ProcessTree
 from results import MeasurementError, Result, summarize
@@ -32,7 +32,7 @@ from cluster_up import RunningCluster, cluster_up
 from devices import Devices
 
 _BACKLOG = 4096
-_Command = Callable[..., Awaitable[str]]
+Command = Callable[..., Awaitable[str]]
 _Figures = TypeVar("_Figures")
 
 
@@ -61,12 +61,13 @@ class _StandIns:
         self.sockets = [socket.socket(socket.AF_UNIX)]
         self.sockets[0].bind(str(engine_socket))
         choices = random.Random(seed)
-        for server in devices.servers:
+        for server, puller in zip(devices.servers, devices.pullers, strict=True):
             # asyncio turns off Nagle's algorithm only for a socket that names its protocol.
             listener = socket.socket(socket.AF_INET, socket.SOCK_STREAM, socket.IPPROTO_TCP)
             listener.bind(("127.0.0.1", 0))
             self.sockets.append(listener)
-            routes = VllmRoutes(devices, server, pacer, choices)
+            puller.server_url = server_url(listener.getsockname()[1])
+            routes = VllmRoutes(devices, server, puller, pacer, choices)
             self._servers[listener.getsockname()[1]] = routes.router
         for listener in self.sockets:
             listener.listen(_BACKLOG)
@@ -106,7 +107,7 @@ def _command(program: Path, cluster: RunningCluster, *words: str) -> str:
     return done.stdout
 
 
-async def _pace(command: _Command, cluster: RunningCluster, pacer: Pacer, devices: Devices) -> None:
+async def pace(command: Command, cluster: RunningCluster, pacer: Pacer, devices: Devices) -> None:
     try:
         with contextlib.closing(ProcessTree(cluster.process.pid)) as programs:
             await pacer.run(programs, lambda: bool(devices.end_of_step(pacer.timing.last_step)))
@@ -115,9 +116,9 @@ async def _pace(command: _Command, cluster: RunningCluster, pacer: Pacer, device
 
 
 async def _rates(
-    command: _Command, cluster: RunningCluster, pacer: Pacer, devices: Devices
+    command: Command, cluster: RunningCluster, pacer: Pacer, devices: Devices
 ) -> Measurement:
-    await _pace(command, cluster, pacer, devices)
+    await pace(command, cluster, pacer, devices)
     report = await command("status") + await command("status", "1")
     (cluster.directory.parent / "status.txt").write_text(report, encoding="utf-8")
     status: dict[str, Any] = json.loads(await command("status", "1", "--json"))
@@ -127,11 +128,11 @@ async def _rates(
     return Measurement(result, status)
 
 
-async def _completion(
-    command: _Command, cluster: RunningCluster, pacer: Pacer, devices: Devices
+async def await_completion(
+    command: Command, cluster: RunningCluster, pacer: Pacer, devices: Devices
 ) -> Completion | None:
     following = asyncio.ensure_future(command("run", "--follow", "1"))
-    pacing = asyncio.create_task(_pace(command, cluster, pacer, devices))
+    pacing = asyncio.create_task(pace(command, cluster, pacer, devices))
     await asyncio.wait((following, pacing), return_when=asyncio.FIRST_COMPLETED)
     if pacing.done():
         await command("cancel", "1")
@@ -149,14 +150,14 @@ async def _completion(
     return Completion(devices.clock.now, statistics.fmean(ages), replies)
 
 
-async def _measure(
+async def observe_run(
     scenario: Scenario,
     seed: int,
     program: Path,
     folder: Path,
-    observe: Callable[[_Command, RunningCluster, Pacer, Devices], Awaitable[_Figures]],
+    observe: Callable[[Command, RunningCluster, Pacer, Devices], Awaitable[_Figures]],
 ) -> _Figures:
-    """Submits the run, and returns what `observe` then finds."""
+    """Submits the runs, and returns what `observe` then finds."""
     # Each open request and each thread of the programs takes a file descriptor.
     most_files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (min(most_files, 65536), most_files))
@@ -168,7 +169,7 @@ async def _measure(
         stand_ins = _StandIns(devices, pacer, seed, sockets / ENGINE_SOCKET)
         write_files(folder, scenario, seed, stand_ins.ports, sockets)
         workers = await asyncio.start_unix_server(
-            partial(serve_worker, devices, pacer), sockets / CLOCK_SOCKET
+            partial(serve_worker, devices, pacer, []), sockets / CLOCK_SOCKET
         )
         config = uvicorn.Config(
             stand_ins,
@@ -199,14 +200,16 @@ async def _measure(
             except AssertionError as error:
                 raise MeasurementError(error) from error
             command = partial(asyncio.to_thread, partial(_command, program, cluster))
-            await command("run", "--detach", "run.yaml")
+            for tenant, weight in enumerate(scenario.tenant_weights):
+                await command("quota", f"tenant-{tenant}", f"--weight={weight}")
+            for tenant in range(scenario.runs):
+                await command("run", "--detach", run_file_name(tenant))
             return await observe(command, cluster, pacer, devices)
         finally:
             # The programs stop only when their open calls to the stand-ins have ended.
-            for modelled in devices.servers:
-                modelled.set_silent(False)
             stopping = asyncio.create_task(asyncio.to_thread(stack.close))
             while not stopping.done() or server.server_state.tasks:
+                devices.victim.set_silent(False)
                 devices.clock.advance(60)
                 await asyncio.sleep(0.01)
             workers.close()
@@ -216,9 +219,9 @@ async def _measure(
 
 def measure(scenario: Scenario, seed: int, programs: Path, folder: Path) -> Measurement:
     """Runs a cluster in `folder`, which must be empty."""
-    return asyncio.run(_measure(scenario, seed, programs / "warpsmith", folder, _rates))
+    return asyncio.run(observe_run(scenario, seed, programs / "warpsmith", folder, _rates))
 
 
 def complete(scenario: Scenario, seed: int, programs: Path, folder: Path) -> Completion | None:
     """Runs until the budget is spent. Returns None if `timing.hours` pass first."""
-    return asyncio.run(_measure(scenario, seed, programs / "warpsmith", folder, _completion))
+    return asyncio.run(observe_run(scenario, seed, programs / "warpsmith", folder, await_completion))

@@ -12,6 +12,8 @@ from scenarios import Hardware, Job
 from virtual_clock import Action, VirtualClock
 from workload import Reply
 
+_STREAM_PERIOD_S = 60
+
 
 @dataclass(eq=False)
 class Request:
@@ -21,6 +23,8 @@ class Request:
     salt: Hashable = None  # Requests share a prefix only if their salts and adapters are equal.
     aborted: bool = False
     sampled: float = 0  # The reply had so many tokens when it last left the batch.
+    progressed: Callable[[float], None] | None = None  # It streams the tokens so far.
+    name: str = ""  # The client can abort the request by it.
 
 
 @dataclass
@@ -133,14 +137,30 @@ class ModelServer:
         self._catch_up()
         self._slowdown = factor
         self._schedule()
+        self._stream_periodically()
+
+    def _stream(self) -> None:
+        """Only a sick server streams unfinished replies, which saves the benchmark's CPU time."""
+        self._catch_up()
+        for request, first in self._running.items():
+            if request.progressed:
+                request.progressed(self._position - first)
+
+    def _stream_periodically(self) -> None:
+        self._stream()
+        if self._slowdown > 1:
+            self._clock.after(_STREAM_PERIOD_S, self._stream_periodically)
 
     def fail(self) -> None:
+        self._stream()
         self.fails = True
         self.abort(lambda _: True)
 
     def set_silent(self, is_silent: bool) -> None:
         """A silent server freezes, and afterwards continues where it was."""
         self._catch_up()
+        if is_silent:
+            self._stream()
         self.is_silent = is_silent
         self._schedule()
         while self._on_audible and not is_silent:

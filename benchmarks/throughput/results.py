@@ -132,7 +132,7 @@ def _after_warm_up(devices: Devices, timing: Timing) -> _Window:
     ]
     done = least_seconds(hardware, replies, sum(len(one.episodes) for one in (first, *steps[:-1])))
     for seconds in (needed, done):
-        seconds["servers"] /= devices.working_share
+        seconds[devices.sick_role] /= devices.working_share
     # Steps come in bursts, so the slope of a fitted line is steadier than a total over the window.
     totals = list(itertools.accumulate((len(step.episodes) for step in steps), initial=0))
     times = [step.start.time_s for step in (first, *steps)]

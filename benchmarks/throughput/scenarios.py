@@ -80,18 +80,22 @@ class Timing:
 
 @dataclass(frozen=True)
 class Sickness:
-    """One replica, which the seed chooses, falls sick at the end of the warm-up."""
+    """One replica, puller or worker, which the seed chooses, falls sick after the warm-up."""
 
-    # A `silent` replica accepts connections and answers nothing. A `failing` one answers each
-    # completion with status 500. A `flapping` one is silent in every other period.
+    role: str = "replica"
+    # A `silent` replica accepts connections and answers nothing, a puller is stopped by a signal,
+    # and a worker's GPUs hang. A `failing` replica answers each completion with status 500, a
+    # puller's updates get that status, and a worker's evaluations end without a verdict. A
+    # `flapping` one is silent in every other period.
     kind: str = "none"
-    slowdown: float = 10  # A `slow` replica takes so many times as long.
+    slowdown: float = 10  # A `slow` one takes so many times as long to sample, download or judge.
     period_s: float = 1800
 
     @property
     def share_left(self) -> float:
-        """Returns the share of its capacity that the replica keeps."""
-        return {"none": 1, "slow": 1 / self.slowdown, "flapping": 0.5}.get(self.kind, 0)
+        """Returns the share of its capacity that the replica or the worker keeps."""
+        slow = 1 if self.role == "puller" else 1 / self.slowdown  # A download pauses no server.
+        return {"none": 1, "slow": slow, "flapping": 0.5}.get(self.kind, 0)
 
 
 @dataclass(frozen=True)
@@ -138,6 +142,8 @@ class Scenario:
     sickness: Sickness = Sickness()
     # These are further settings of the real programs, by the file that receives them.
     settings: dict[str, dict[str, Any]] = field(default_factory=dict)
+    # Each tenant has a run, whose tasks are every so many of the job's.
+    tenant_weights: tuple[int, ...] = ()
 
     def __post_init__(self) -> None:
         hardware, job, timing = self.hardware, self.job, self.timing
@@ -153,6 +159,8 @@ class Scenario:
             "tuning must be lora or full": job.tuning in ("lora", "full"),
             "sickness.kind must be none, slow, silent, failing or flapping": self.sickness.kind
             in ("none", "slow", "silent", "failing", "flapping"),
+            "sickness.role must be replica, puller or worker": self.sickness.role
+            in ("replica", "puller", "worker"),
             "slowdown must be at least 1": self.sickness.slowdown >= 1,
             "period_s must be positive": self.sickness.period_s > 0,
             "batch must be a multiple of group": job.batch % job.group == 0,
@@ -174,6 +182,10 @@ class Scenario:
         for rule, holds in rules.items():
             if not holds:
                 raise ValueError(rule)
+
+    @property
+    def runs(self) -> int:
+        return len(self.tenant_weights) or 1
 
     @property
     def context_tokens(self) -> int:
@@ -304,20 +316,22 @@ SCENARIOS = {
 }
 
 _SICKNESSES = {
-    "slow-3": ("three times as slow", Sickness("slow", 3)),
-    "slow-10": ("ten times as slow", Sickness("slow", 10)),
-    "silent": ("silent", Sickness("silent")),
-    "failing": ("failing", Sickness("failing")),
-    "flapping": ("silent in every other half hour", Sickness("flapping")),
+    "slow-3": ("three times as slow", Sickness(kind="slow", slowdown=3)),
+    "slow-10": ("ten times as slow", Sickness(kind="slow", slowdown=10)),
+    "silent": ("silent", Sickness(kind="silent")),
+    "failing": ("failing", Sickness(kind="failing")),
+    "flapping": ("silent in every other half hour", Sickness(kind="flapping")),
 }
 SCENARIOS |= {
-    f"{name}-{tuning}": Scenario(
-        f"One machine, tuning {tuning}, one of four replicas {about}",
+    f"{name}-{role}-{tuning}": Scenario(
+        f"One machine, tuning {tuning}, one of {count} {role}s {about}",
         _SICK,
-        job=Job(tuning=tuning),
-        timing=Timing(speed=200),  # The workers' probes and limits follow the real clock.
-        sickness=sickness,
+        Hardware(worker_gpus=1 if role == "worker" else 0),
+        Job(tuning=tuning),
+        Timing(hours=4, speed=200),  # The workers' probes and limits follow the real clock.
+        replace(sickness, role=role),
     )
+    for role, count in (("replica", "four"), ("puller", "four"), ("worker", "two"))
     for tuning in ("lora", "full")
     for name, (about, sickness) in _SICKNESSES.items()
 }

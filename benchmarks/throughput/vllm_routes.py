@@ -1,62 +1,49 @@
 """The HTTP routes of vLLM 0.36 that Warpsmith calls, for one modelled server."""
 
 import asyncio
-import json
-import math
 import random
-import re
 from collections.abc import Awaitable, Callable
 from functools import partial
-from typing import Any
 
-from model_server import ModelServer, Request
+from completion_routes import BASE_MODEL, CompletionRoutes, error, step_in
+from model_server import ModelServer
 from pacing import Pacer
+from sickness import Puller
 from starlette.requests import Request as HttpRequest
 from starlette.responses import JSONResponse, PlainTextResponse, Response
 from starlette.routing import Route, Router
-from workload import Episode, Reply
+from starlette.types import ASGIApp
 
 from devices import Devices
 
-BASE_MODEL = "base"
-# The first token id of a reply is its episode's number, from which the engine learns what it
-# trains. A reply has few ids, whatever length it stands for.
-_IDS = 16
-_LOG_PROBS = {"content": [{"token": "a", "logprob": -1.0}] * _IDS}
-# The simulated device times a kernel by its block size, vector width and items per thread.
-_KERNEL = """/* warpsmith
-launches: [{{kernel: k, block: {block}, grid: "ceil_div(n, {block})", args: "x, y, n"}}]
-*/
-constexpr int kVector = {vector};
-constexpr int kItems = {items};
-__global__ void k(const float* x, float* y, int n) {{ int episode_{episode} = {turn}; }}
-"""
-_Handler = Callable[[HttpRequest], Awaitable[Response]]
-
-
-def _error(status: int, message: str) -> Response:
-    return JSONResponse({"error": {"message": message, "code": status}}, status)
-
-
-def _step_in(weights_name: str) -> int | None:
-    """Returns the learner step in the name that a puller gave to the weights."""
-    match = re.search(r"warpsmith-[^/]*\.(\d+)$", weights_name)
-    return int(match[1]) if match else None
+_ADAPTER_DOWNLOAD_S = 1
+_Handler = Callable[[HttpRequest], Awaitable[ASGIApp]]
 
 
 class VllmRoutes:
     def __init__(
-        self, devices: Devices, server: ModelServer, pacer: Pacer, choices: random.Random
+        self,
+        devices: Devices,
+        server: ModelServer,
+        puller: Puller,
+        pacer: Pacer,
+        choices: random.Random,
     ) -> None:
-        self._devices, self._server, self._pacer, self._choices = devices, server, pacer, choices
-        self._adapters: set[str] = set()
+        self._devices, self._server, self._puller, self._pacer = devices, server, puller, pacer
         self._served = "default"
         self._names: dict[int, str] = {0: self._served}
+        completions = CompletionRoutes(
+            devices, server, choices, lambda version: self._names.get(version, self._served)
+        )
+        self._adapters = completions.adapters
         posts: dict[str, _Handler] = {
-            "/v1/chat/completions": self._complete,
-            "/v1/load_lora_adapter": self._load_adapter,
+            "/v1/chat/completions": completions.complete,
+            "/v1/completions": completions.complete,
+            "/abort_requests": completions.abort,
+            "/detokenize": completions.detokenize,
+            "/v1/load_lora_adapter": self._after_download(self._load_adapter, _ADAPTER_DOWNLOAD_S),
             "/v1/unload_lora_adapter": self._unload_adapter,
-            "/pause": self._pause,
+            "/pause": self._after_download(self._pause, devices.hardware.reload_s),
             "/resume": self._resume,
             "/collective_rpc": self._reload,
             "/update_weight_version": self._name_weights,
@@ -74,7 +61,7 @@ class VllmRoutes:
     def _audible(self, handler: _Handler) -> _Handler:
         """Holds a silent server's requests, and drops those whose client leaves."""
 
-        async def handle(http: HttpRequest) -> Response:
+        async def handle(http: HttpRequest) -> ASGIApp:
             if not self._server.is_silent:
                 return await handler(http)
             await http.body()
@@ -86,6 +73,18 @@ class VllmRoutes:
             for one in pending:
                 one.cancel()
             return Response() if left in done else await handler(http)
+
+        return handle
+
+    def _after_download(self, handler: _Handler, download_s: float) -> _Handler:
+        """Delays or fails the first call of a sick puller's update."""
+
+        async def handle(http: HttpRequest) -> ASGIApp:
+            if self._puller.fails:
+                return error(500, "Internal server error")
+            if delay_s := (self._puller.slowdown - 1) * download_s:
+                await self._pacer.wait_for(partial(self._devices.clock.after, delay_s))
+            return await handler(http)
 
         return handle
 
@@ -122,7 +121,7 @@ class VllmRoutes:
     async def _pause(self, http: HttpRequest) -> Response:
         mode = http.query_params.get("mode", "abort")
         if mode not in ("keep", "wait", "abort"):
-            return _error(400, f"Invalid pause mode: {mode}")
+            return error(400, f"Invalid pause mode: {mode}")
         clear_cache = http.query_params.get("clear_cache", "true").lower() not in ("false", "0")
         await self._pacer.wait_for(partial(self._server.pause, mode, clear_cache))
         return JSONResponse({"status": "paused"})
@@ -138,88 +137,6 @@ class VllmRoutes:
 
     async def _name_weights(self, http: HttpRequest) -> Response:
         self._served = (await http.json())["new_version"]
-        if (step := _step_in(self._served)) is not None:
+        if (step := step_in(self._served)) is not None:
             self._server.version, self._names[step] = step, self._served
         return JSONResponse({})
-
-    async def _complete(self, http: HttpRequest) -> Response:
-        text = await http.body()
-        body = json.loads(text)
-        model = body.get("model") or BASE_MODEL
-        if model != BASE_MODEL and model not in self._adapters:
-            return _error(404, f"The model `{model}` does not exist.")
-        if self._server.rejects_requests:
-            return _error(503, "Generation is paused. Please retry after it resumes.")
-        if self._server.fails:
-            return _error(500, "Internal server error")
-        episode_number, episode = self._episode_of(text)
-        reply = self._devices.workload.next_reply(episode)
-        delivered = asyncio.Event()
-
-        def on_done(request: Request) -> None:
-            if not request.aborted:
-                episode.replies.append(reply)
-            delivered.set()
-
-        async def abort_on_disconnect() -> None:
-            await http.receive()
-            self._server.abort(lambda one: one is request)
-
-        request = Request(reply, on_done, _step_in(model), body.get("cache_salt"))
-        self._server.submit(request)
-        watcher = asyncio.create_task(abort_on_disconnect())
-        try:
-            await delivered.wait()
-        finally:
-            watcher.cancel()
-        if self._server.fails:
-            return _error(500, "Internal server error")
-        return JSONResponse(self._completion(body, request, episode_number))
-
-    def _episode_of(self, request_text: bytes) -> tuple[int, Episode]:
-        """A prompt names its task, and its episode's earlier kernels name the episode."""
-        episodes = self._devices.episodes
-        if known := re.search(rb"episode_(\d+)", request_text):
-            return int(known[1]), episodes[int(known[1])]
-        task = int(re.findall(rb"task_(\d+)", request_text)[0])
-        return len(episodes), self._devices.new_episode(task)
-
-    def _completion(self, body: dict[str, Any], request: Request, episode: int) -> dict[str, Any]:
-        reply = request.reply
-        kernel = _KERNEL.format(
-            block=32 << self._choices.randrange(4),
-            vector=1 << self._choices.randrange(3),
-            items=1 << self._choices.randrange(3),
-            episode=episode,
-            turn=len(reply.episode.replies),
-        )
-        if not self._devices.workload.draw_correctness(reply.episode.task):
-            kernel += "#error The kernel is wrong.\n"
-        message: dict[str, Any] = {"role": "assistant", "content": f"```cuda\n{kernel}```"}
-        finish_reason = "abort" if request.aborted else "stop"
-        if body.get("tool_choice") == "auto" and not request.aborted:
-            function = {"name": "measure", "arguments": json.dumps({"candidate": kernel})}
-            message |= {"content": "", "tool_calls": [{"type": "function", "function": function}]}
-            finish_reason = "tool_calls"
-        choice = {
-            "message": message,
-            "finish_reason": finish_reason,
-            "token_ids": [episode] + [7] * (_IDS - 1),
-            "logprobs": _LOG_PROBS,
-        }
-        if body.get("return_weight_versions"):
-            choice["weight_versions"] = self._weight_versions(reply)
-        usage = {"prompt_tokens": reply.prompt_tokens, "completion_tokens": round(request.sampled)}
-        return {"choices": [choice], "prompt_token_ids": [1, 2, 3], "usage": usage}
-
-    def _weight_versions(self, reply: Reply) -> list[dict[str, Any]]:
-        """Scales the reply's spans to its ids. The first id keeps the oldest version."""
-        starts = {
-            min(_IDS - 1, math.ceil(_IDS * first / reply.tokens)): version
-            for version, first in reply.spans
-        }
-        ends = [*list(starts)[1:], _IDS]
-        return [
-            {"version": self._names.get(version, self._served), "start": start, "end": end}
-            for (start, version), end in zip(starts.items(), ends, strict=False)
-        ]

@@ -4,23 +4,41 @@ evaluator/simulated/external_clock.h describes the protocol.
 """
 
 import asyncio
+import socket
+import struct
 from functools import partial
 
-from evaluators import Worker
+import psutil
 from pacing import Pacer
 
 from devices import Devices
 
+_CREDENTIALS = struct.Struct("3i")
+
+
+def _command_of_peer(connection: asyncio.StreamWriter) -> list[str]:
+    peer = connection.get_extra_info("socket").getsockopt(
+        socket.SOL_SOCKET, socket.SO_PEERCRED, _CREDENTIALS.size
+    )
+    return psutil.Process(_CREDENTIALS.unpack(peer)[0]).cmdline()
+
 
 async def serve_worker(
-    devices: Devices, pacer: Pacer, requests: asyncio.StreamReader, replies: asyncio.StreamWriter
+    devices: Devices,
+    pacer: Pacer,
+    commands: list[list[str]],
+    requests: asyncio.StreamReader,
+    replies: asyncio.StreamWriter,
 ) -> None:
-    worker = Worker(devices.hardware, devices.clock, devices.evaluators)
+    """`commands` lists the workers that have connected, so a restarted one keeps its GPUs."""
+    if (command := _command_of_peer(replies)) not in commands:
+        commands.append(command)
+    worker = devices.workers[commands.index(command)]
 
     def reply(number: bytes) -> None:
         pacer.note_activity()
         if not replies.is_closing():
-            replies.write(number + b"\n")
+            replies.write(number + (b" failed\n" if worker.fails else b"\n"))
 
     try:
         async for line in requests:

@@ -27,6 +27,7 @@ class Episode:
 
     task: int
     replies: list[Reply] = field(default_factory=list)  # These are complete.
+    unfinished: Reply | None = None  # The client has a part of it, and may continue that.
 
     @property
     def oldest_version(self) -> int:

@@ -27,6 +27,10 @@ if(WARPSMITH_TORCH)
   add_test(NAME Chaos.NoSpoiledReplyIsTrainedOnThroughAnAgent COMMAND ${run} --spoil 4 --agent)
   set_tests_properties(Chaos.NoSpoiledReplyIsTrainedOnThroughAnAgent PROPERTIES
     LABELS "chaos,full" TIMEOUT 1200 SKIP_RETURN_CODE 77)
+  foreach(tuning lora full)
+    add_test(NAME Chaos.NothingIsLostWithSickRoles.${tuning} COMMAND ${run} --sick ${tuning} --faults 13)
+    set_tests_properties(Chaos.NothingIsLostWithSickRoles.${tuning} PROPERTIES LABELS "chaos,full" TIMEOUT 1200)
+  endforeach()
   foreach(device simulated host)
     add_test(NAME Chaos.AKilledUpLeavesNothingBehind.${device}
       COMMAND ${WARPSMITH_VENV}/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/killed_up.py

@@ -45,7 +45,7 @@ class Cluster:
         self._folder = folder
         self.client = warpsmith.Client(url)
 
-    def submit(self, steps: int, **policy: object) -> int:
+    def submit(self, steps: int, algorithm: Object | None = None, **policy: object) -> int:
         """Submits a run at staleness 0, which fails if a sampler gap exceeds 1e-4."""
         defaults = {"kind": "trained_llm", "model": MODEL, "max_sampler_gap": 1e-4}
         spec = {
@@ -59,6 +59,7 @@ class Cluster:
                 "staleness": 0,
                 "max_replaced_groups": 0,
                 "learning_rate": 1e-4,
+                **(algorithm or {}),
             },
             "budget": {"evaluations": 8 * steps},
             "device": "host",
