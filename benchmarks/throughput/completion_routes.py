@@ -104,7 +104,7 @@ class CompletionRoutes:
         request.sampled, request.name = sampled, name
         return partial(self._sample, body, request, number, len(known))
 
-    async def _sample(  # noqa: PLR0913, PLR0917
+    async def _sample(
         self,
         body: dict[str, Any],
         request: Request,

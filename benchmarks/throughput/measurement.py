@@ -224,4 +224,6 @@ def measure(scenario: Scenario, seed: int, programs: Path, folder: Path) -> Meas
 
 def complete(scenario: Scenario, seed: int, programs: Path, folder: Path) -> Completion | None:
     """Runs until the budget is spent. Returns None if `timing.hours` pass first."""
-    return asyncio.run(observe_run(scenario, seed, programs / "warpsmith", folder, await_completion))
+    return asyncio.run(
+        observe_run(scenario, seed, programs / "warpsmith", folder, await_completion)
+    )

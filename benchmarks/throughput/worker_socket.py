@@ -20,7 +20,7 @@ def _command_of_peer(connection: asyncio.StreamWriter) -> list[str]:
     peer = connection.get_extra_info("socket").getsockopt(
         socket.SOL_SOCKET, socket.SO_PEERCRED, _CREDENTIALS.size
     )
-    return psutil.Process(_CREDENTIALS.unpack(peer)[0]).cmdline()
+    return list(psutil.Process(_CREDENTIALS.unpack(peer)[0]).cmdline())
 
 
 async def serve_worker(

@@ -1,6 +1,7 @@
 #include "coordinator/core/lagging_devices.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "common/model/episodes/agent_steps.h"
@@ -9,10 +10,11 @@
 namespace warpsmith {
 namespace {
 
-constexpr int64_t kLagVerdictsPerDevice = 32;
+constexpr int64_t kLagVerdictsPerDevice = 64;
+constexpr int64_t kLagFactor = 2;
 // A worker gives a device so many evaluations at once, and runs them even if their jobs move.
 constexpr size_t kEvaluationsAtDevice = 8;
-constexpr int64_t kHangVerdictsPerDevice = 96;  // These follow the first ones.
+constexpr int64_t kHangVerdictsPerDevice = 64;  // These follow the first ones.
 constexpr Duration kHangBesideIdleDevice = std::chrono::minutes(5);
 constexpr uint32_t kMostLagDoublings = 4;
 // A review reads the whole queue, so it waits until this share of it has been replaced.
@@ -73,7 +75,7 @@ auto LaggingDevices::ReviewRun(TimePoint now, const TrainingRun& run) -> std::se
   const int64_t peers = std::max<int64_t>(std::ssize(others) - 1, 1);
   const bool has_idle_device =
       std::ranges::any_of(others, [&](const Device& other) { return !queues.contains(other); });
-  std::vector<JobId> moving;
+  std::vector<std::pair<JobId, bool>> moving;
   for (const auto& [device, queue] : queues) {
     // A device serves its jobs in rounds, so the others' queues alone explain some of the wait.
     const int64_t limit =
@@ -87,21 +89,26 @@ auto LaggingDevices::ReviewRun(TimePoint now, const TrainingRun& run) -> std::se
     };
     const auto lags = [&](const VerdictQueue::Waiting& one) {
       const bool is_late = one.judged_elsewhere >= limit && !run.AwaitsPreparation(one.job) &&
-                           one.judged_elsewhere > peers * one.judged_here;
+                           one.judged_elsewhere > kLagFactor * peers * one.judged_here;
       return is_late || (one.judged_here == 0 && hangs(one));
     };
     if (std::ranges::none_of(queue, lags)) continue;
     lagging.insert(device);
     others.erase(device);
-    for (size_t place = 0; place < queue.size(); ++place)
-      if (place >= kEvaluationsAtDevice || hangs(queue[place])) moving.push_back(queue[place].job);
+    for (size_t place = 0; place < queue.size(); ++place) {
+      const VerdictQueue::Waiting& one = queue[place];
+      if (hangs(one) || (place >= kEvaluationsAtDevice && !run.AwaitsPreparation(one.job)))
+        moving.emplace_back(one.job, hangs(one));
+    }
   }
   if (others.empty()) return {};
   if (!AgentOf(PolicyOf(run.spec())).empty()) return lagging;
-  for (const JobId id : moving) {
+  for (const auto& [id, hangs] : moving) {
     Job& job = *state_.jobs.Find(id);
     const Lease lease = *state_.leases.Find(id);
-    const auto can_take = [&](const Device& other) {
+    // An episode returns to a worker that it has left only from a hang, so no queue can bounce.
+    const auto can_take = [&, may_return = hangs](const Device& other) {
+      if (!may_return && job.avoid.contains(other.first)) return false;
       return job.model.empty() ||
              state_.workers.Find(other.first)->DeviceModel(other.second) == job.model;
     };

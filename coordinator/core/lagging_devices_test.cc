@@ -63,7 +63,7 @@ class LaggingDevicesTest : public CoordinatorTest {
 };
 
 TEST_F(LaggingDevicesTest, AHangingDeviceLosesItsEpisodesButNotTheirReplies) {
-  Judge({kAnna}, 120);
+  Judge({kAnna}, 140);
   EXPECT_GE(moved_, 4U);
   EXPECT_EQ(waiting_[kBert].size(), 8U) << "it keeps those that it is evaluating";
   EXPECT_EQ(Cordons(), 1U);
@@ -73,7 +73,7 @@ TEST_F(LaggingDevicesTest, AHangingDeviceLosesItsEpisodesButNotTheirReplies) {
 }
 
 TEST_F(LaggingDevicesTest, ADeviceReturnsOnceItHasCaughtUp) {
-  Judge({kAnna}, 120);
+  Judge({kAnna}, 140);
   EXPECT_EQ(Cordons(), 1U);
   Judge({kBert}, 8);
   Pass(seconds(1));
@@ -93,6 +93,19 @@ TEST_F(LaggingDevicesTest, TheOnlyDeviceThatJudgesNeverLags) {
 TEST_F(LaggingDevicesTest, FullQueuesMoveNothing) {
   Judge({kAnna, kAnna, kBert}, 100);
   EXPECT_EQ(moved_, 0U);
+}
+
+TEST_F(LaggingDevicesTest, TheWaitForAVerdictStartsAfterThePreparation) {
+  TakeJobs(kBert);
+  const auto prepare = [&](bool awaits) {
+    for (const StepsDone& one : waiting_[kBert])
+      Says(kBert, Progress{.job = one.job, .fence = one.fence, .awaits_preparation = awaits});
+  };
+  prepare(true);
+  Judge({kAnna}, 120);
+  prepare(false);
+  Judge({kAnna}, 10);
+  EXPECT_EQ(moved_ + Cordons(), 0U);
 }
 
 }  // namespace

@@ -184,6 +184,8 @@ void ResultHandler::Take(TimePoint now, Worker& worker, EvaluationResult& messag
     return;
   ++worker.results;
   if (holds) worker.moved[lease->device_index] = now;
+  if (TrainingRun* run = state_.FindRun(job->finalist_of()); holds && run && run->trained_model())
+    run->verdicts.CountVerdict({worker.id, lease->device_index});
   CountGpuTime(*job, message.evaluation);
   message.evaluation.attempt = job->evaluation()->body.back_to_back ? message.fence.attempt : 0;
   comparisons_.Judged(*job, message);

@@ -165,8 +165,13 @@ void WorkerHandler::OnWorker(TimePoint now, Worker& worker, Progress& message) {
   TrainingRun& run = state_.runs.at(job.episode()->id.run);
   if (run.paused() || run.awaits_servers_of)
     outbox_.Emit(SendWorker{worker.id, RecallJob{message.job, message.fence}});
-  if (run.trained_model() && run.SetAwaitsPreparation(job.id, message.awaits_preparation))
+  if (run.trained_model() && run.SetAwaitsPreparation(job.id, message.awaits_preparation)) {
     state_.jobs.Touch(run.id());
+    // A finished preparation is the device's work too, and the wait for a verdict starts with it.
+    const VerdictQueue::Device device{worker.id, state_.leases.Find(job.id)->device_index};
+    if (!message.awaits_preparation) run.verdicts.CountVerdict(device);
+    if (run.verdicts.contains(job.id)) run.verdicts.Arrive(now, job.id, device);
+  }
   if (message.extra_time <= Duration()) return;
   state_.leases.AllowExtraTime(job.id, std::min(message.extra_time, kLongestReplyTimeout));
   // The group's deadline keeps its distance from the attempt's.

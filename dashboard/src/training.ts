@@ -27,7 +27,7 @@ const ifRewarded = (read: Read): Read => (report) => (report.rewarded_turns === 
 const ifTrained = (read: Read): Read => (report) => (report.turns === 0 ? null : read(report));
 const ifPolicyRan = (read: Read): Read => (report) => (report.entropy === 0 && report.loss === 0 ? null : read(report));
 
-const meanOfGroups = (moments: GroupMoments | undefined) => (moments?.groups ? moments.sum / moments.groups : null);
+const meanOfGroups = (moments: GroupMoments | undefined) => (moments?.groups && moments.sum !== null ? moments.sum / moments.groups : null);
 
 // These metrics describe the kernels. The others describe the optimizer and the sampler.
 export const kKernelMetrics: Metric[] = [

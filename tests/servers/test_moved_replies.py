@@ -55,7 +55,7 @@ def load_version(folder, base):
 
 @torch.no_grad()
 def largest_error(reply, spans, models, keeps_cache):
-    """A span after an update in place attends to the earlier cache, and one after a move does not."""
+    """After an update in place a span attends to the earlier cache, but not after a move."""
     prompt, cache, expected = len(reply["prompt"]), DynamicCache(), []
     ids = torch.tensor([reply["prompt"] + reply["ids"]])
     ends = [*(first for first, _ in spans[1:]), len(reply["ids"])]

@@ -12,7 +12,7 @@ using FractionalSeconds = std::chrono::duration<double>;
 // A full replica decodes a sequence about half as fast as an empty one, such as a probed one.
 constexpr double kSlowFactor = 2, kSickFactor = 4, kProbeFactor = 1.1;
 // The long replies of a slower replica hold back every batch, which costs more than this share of
-// the cluster's speed (the scenario `slow-3-replica-lora` of benchmarks/throughput).
+// the cluster's speed.
 constexpr double kSickFactorAmongMany = 2.5, kDispensableShare = 0.125;
 constexpr size_t kRepliesForPace = 16, kRepliesKept = 128;
 constexpr double kOverdueFactor = 2.5;
@@ -146,15 +146,16 @@ bool ReplicaHealth::IsSilent(TimePoint now, size_t replica) const {
   return now - asked >= kLeastSlowReply && replies >= kRepliesForPace;
 }
 
-std::string_view ReplicaHealth::WhySick(TimePoint now, size_t replica, double slowness) const {
+std::string_view ReplicaHealth::WhySick(TimePoint now, size_t replica, double slowness,
+                                        bool replies_keep_tokens) const {
   const ReplicaRecord& own = replicas_[replica];
   if (!HasPeerRepliedSince(replica, TimePoint())) return "";
   if (own.blamed_requests >= kMostBlamedRequests) return "it fails requests that others serve";
   if (IsSilent(now, replica)) return kSilent;
   const auto working = static_cast<double>(std::ranges::count_if(replicas_, &ReplicaRecord::works));
   const double share_of_speed = 1 / (1 + ((working - 1) * slowness));
-  if (slowness >= kSickFactor ||
-      (slowness >= kSickFactorAmongMany && share_of_speed <= kDispensableShare))
+  if (slowness >= kSickFactor || (!replies_keep_tokens && slowness >= kSickFactorAmongMany &&
+                                  share_of_speed <= kDispensableShare))
     return "its replies are far slower than the others'";
   if (const auto age = OverdueAge(now, replica)) {
     const auto overdue =
@@ -165,7 +166,7 @@ std::string_view ReplicaHealth::WhySick(TimePoint now, size_t replica, double sl
   return "";
 }
 
-std::vector<ReplicaHealth::Finding> ReplicaHealth::Review(TimePoint now) {
+std::vector<ReplicaHealth::Finding> ReplicaHealth::Review(TimePoint now, bool replies_keep_tokens) {
   std::vector<Finding> found;
   for (size_t replica = 0; replica < replicas_.size(); ++replica) {
     ReplicaRecord& own = replicas_[replica];
@@ -179,7 +180,7 @@ std::vector<ReplicaHealth::Finding> ReplicaHealth::Review(TimePoint now) {
     const bool is_measured = pace && usual && own.replies.back().took >= kLeastSlowReply;
     const double slowness = is_measured ? *pace / *usual : 1;
     own.is_slow = slowness >= kSlowFactor;
-    const std::string_view why = WhySick(now, replica, slowness);
+    const std::string_view why = WhySick(now, replica, slowness, replies_keep_tokens);
     if (why.empty()) continue;
     const Duration interval = ProbeInterval(now, replica),
                    longest = kProbesPerLongestHold * interval;

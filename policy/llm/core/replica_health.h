@@ -5,7 +5,8 @@
 //
 //   Evidence                                                                  State
 //   Its last replies took twice as long per token as its peers'.              slow
-//   They took four times as long, or 2.5 times with three or more peers.      sick
+//   They took four times as long.                                             sick
+//   They took 2.5 times as long beside three peers, and cannot move cheaply.  sick
 //   Half of its open requests are far older than any request of its peers.    sick
 //   It has not replied since three requests failed that a peer then served.   sick
 //   It has answered neither a request nor four polls, while a peer replied.   sick
@@ -60,8 +61,9 @@ class ReplicaHealth {
   void PollStarted(TimePoint now, size_t replica);
   void Polled(size_t replica, bool answered);
 
-  // Applies the rules, and returns the replicas that have just become sick.
-  [[nodiscard]] std::vector<Finding> Review(TimePoint now);
+  // Applies the rules, and returns the replicas that have just become sick. If replies keep
+  // their tokens when they move, only the long ones need to leave a slow replica.
+  [[nodiscard]] std::vector<Finding> Review(TimePoint now, bool replies_keep_tokens = false);
   // Returns "" for a replica that is not sick.
   [[nodiscard]] std::string_view sickness(size_t replica) const {
     return replicas_.at(replica).sickness;
@@ -108,7 +110,8 @@ class ReplicaHealth {
   [[nodiscard]] Duration ProbeInterval(TimePoint now, size_t replica) const;
   [[nodiscard]] bool IsSilent(TimePoint now, size_t replica) const;
   [[nodiscard]] bool HasPeerRepliedSince(size_t replica, TimePoint time) const;
-  [[nodiscard]] std::string_view WhySick(TimePoint now, size_t replica, double slowness) const;
+  [[nodiscard]] std::string_view WhySick(TimePoint now, size_t replica, double slowness,
+                                         bool replies_keep_tokens) const;
 
   std::vector<ReplicaRecord> replicas_;
 };

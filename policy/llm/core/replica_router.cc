@@ -48,6 +48,7 @@ std::vector<size_t> ReplicaRouter::BestOf(TimePoint now, const RoutedRequest& re
 }
 
 ReplicaRouter::Choice ReplicaRouter::Start(TimePoint now, const RoutedRequest& request) {
+  replies_keep_tokens_ = request.keeps_tokens;
   for (const size_t replica : request.with_weights) lacks_weights_.erase(replica);
   if (request.with_weights.size() < request.preferred.size())
     for (const size_t replica : request.preferred)
@@ -62,7 +63,7 @@ ReplicaRouter::Choice ReplicaRouter::Start(TimePoint now, const RoutedRequest& r
           request.weights_since + (has_only_sick ? kWaitForHealthy : kWaitForPreferred);
       if (now < until && !LacksWeights(wanted)) return {.ask_again = until};
     }
-  const auto is_slow = [&](size_t one) { return health_.is_slow(one) && one != request.cached; };
+  const auto is_slow = [&](size_t one) { return health_.is_slow(one); };
   pool_.Offer(now, candidates);
   if (std::ranges::any_of(candidates,
                           [&](size_t one) { return !is_slow(one) && pool_.HasFreeSlot(one); }) &&
@@ -103,7 +104,7 @@ bool ReplicaRouter::CanFailOver(TimePoint now, const RoutedRequest& request, siz
 }
 
 std::vector<ReplicaHealth::Finding> ReplicaRouter::Review(TimePoint now) {
-  std::vector<ReplicaHealth::Finding> found = health_.Review(now);
+  std::vector<ReplicaHealth::Finding> found = health_.Review(now, replies_keep_tokens_);
   for (const ReplicaHealth::Finding& one : found) pool_.Withdraw(one.replica);
   return found;
 }
@@ -128,7 +129,7 @@ bool ReplicaRouter::ShouldMove(TimePoint now, const RoutedRequest& request, size
   };
   const auto holds_back = [&] {
     return health_.is_slow(from) &&
-           now - began > health_.LongestOfPeers(now, from).value_or(Duration::max());
+           2 * (now - began) > health_.LongestOfPeers(now, from).value_or(Duration::max());
   };
   return (health_.is_sick(from) ||
           (request.keeps_tokens && (!health_.is_listed(from) || holds_back()))) &&

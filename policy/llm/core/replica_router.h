@@ -5,11 +5,11 @@
 //   2. those that have failed this request;
 //   3. the sick ones (replica_health.h);
 //   4. the one that has been unavailable for the longest time.
-// replica_pool.h then chooses by load. A slow replica counts only while no other has a free slot,
-// or if it has the episode's prefix. A conversation goes where the KV cache has room.
+// replica_pool.h then chooses by load. A slow replica counts only while no other has a free slot. A
+// conversation goes where the KV cache has room.
 //
 // A running request leaves a sick replica. If it keeps its tokens, it also leaves a replica that
-// the model list has lost, and a slow one once it is older than any recent request of the others.
+// the model list has lost, and a slow one once it is half as old as the others' longest request.
 #pragma once
 
 #include <cstddef>
@@ -92,6 +92,7 @@ class ReplicaRouter {
   ReplicaPool pool_;
   ReplicaHealth health_;
   std::vector<TimePoint> unavailable_until_;
+  bool replies_keep_tokens_ = false;  // The last request did.
   // For each replica, these are the first and the last of the requests in a row whose weights it
   // lacked.
   struct Lack {
