@@ -62,9 +62,9 @@ void Dispatcher::Rank() {
       share.claim = run.claim();
       if (key.kinds.empty()) {
         share.needs = run.needs();
-        share.open = run.samples();  // it may have a group to begin
+        share.open = run.samples() && !run.awaits_servers_of;  // it may have a group to begin
       }
-      share.open = share.open && !run.paused() && !(key.kinds.empty() && run.awaits_servers_of);
+      share.open = share.open && !run.paused();
     }
     state_.shares.Set(queue->number, std::move(share));
   }
@@ -116,8 +116,11 @@ Shares::Answer Dispatcher::AssignFromRun(TimePoint now, Worker& worker, Training
   if (job == nullptr) job = placement_.Steal(vacancy);
   if (job == nullptr)
     return state_.jobs.ReadyOf(run.id()).empty() ? otherwise : Shares::Answer::kNotHere;
+  const bool is_new_task = !worker.tasks.Contains(job->episode()->task);
   placement_.Taken(vacancy, *job);
   Grant(now, *job, worker, run.Wish(*kind, job->model), credit);
+  if (is_new_task && run.trained_model())
+    run.verdicts.ExpectPreparation({worker.id, state_.leases.Find(job->id)->device_index});
   return Shares::Answer::kTaken;
 }
 

@@ -12,6 +12,7 @@ namespace {
 
 constexpr int64_t kLagVerdictsPerDevice = 64;
 constexpr int64_t kLagFactor = 2;
+constexpr int64_t kLagPatienceInRound = 4;
 // A worker gives a device so many evaluations at once, and runs them even if their jobs move.
 constexpr size_t kEvaluationsAtDevice = 8;
 constexpr int64_t kHangVerdictsPerDevice = 64;  // These follow the first ones.
@@ -75,20 +76,24 @@ auto LaggingDevices::ReviewRun(TimePoint now, const TrainingRun& run) -> std::se
   const int64_t peers = std::max<int64_t>(std::ssize(others) - 1, 1);
   const bool has_idle_device =
       std::ranges::any_of(others, [&](const Device& other) { return !queues.contains(other); });
+  // A round loads the devices unevenly, and a task that moves needs its baselines built again.
+  const int64_t patience = run.validation.running() != nullptr ? kLagPatienceInRound : 1;
   std::vector<std::pair<JobId, bool>> moving;
   for (const auto& [device, queue] : queues) {
     // A device serves its jobs in rounds, so the others' queues alone explain some of the wait.
     const int64_t limit =
-        (kLagVerdictsPerDevice * peers) + (2 * (std::ssize(all) - std::ssize(queue)));
+        (patience * kLagVerdictsPerDevice * peers) + (2 * (std::ssize(all) - std::ssize(queue)));
     const auto hangs = [&](const VerdictQueue::Waiting& one) {
       const int factor = 1 << std::min(state_.jobs.Find(one.job)->attempt - 1, kMostLagDoublings);
       if (run.AwaitsPreparation(one.job) && one.judged_here > 0) return false;
-      return one.judged_elsewhere >= limit + (kHangVerdictsPerDevice * peers * factor) ||
+      return one.judged_elsewhere - one.excused >=
+                 limit + (kHangVerdictsPerDevice * peers * factor) ||
              (has_idle_device && one.judged_here == 0 && !run.AwaitsPreparation(one.job) &&
               now - one.since >= factor * kHangBesideIdleDevice);
     };
     const auto lags = [&](const VerdictQueue::Waiting& one) {
-      const bool is_late = one.judged_elsewhere >= limit && !run.AwaitsPreparation(one.job) &&
+      const bool is_late = one.judged_elsewhere - one.excused >= limit &&
+                           !run.AwaitsPreparation(one.job) &&
                            one.judged_elsewhere > kLagFactor * peers * one.judged_here;
       return is_late || (one.judged_here == 0 && hangs(one));
     };

@@ -3,7 +3,8 @@
 // A device lags while one of its episodes waits for a verdict, and each other device has since
 // given twice as many verdicts, and 64 beyond twice its own queue. The rule needs no clock, so slow
 // tasks or an overloaded cluster condemn no device. A small run gives too few verdicts for it, so a
-// wait of five minutes beside an idle device counts too.
+// wait of five minutes beside an idle device counts too. New tasks and validation rounds raise the
+// limit.
 //
 // A lagging device gets no new job. Its waiting episodes go on elsewhere with their stored replies,
 // but for the few that it is evaluating. Those move later, and twice as late after each move,

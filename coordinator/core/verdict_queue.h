@@ -1,6 +1,7 @@
 // The episodes of one run that wait for a verdict or a tool, in the order of their arrival. Pure.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <utility>
@@ -20,21 +21,30 @@ class VerdictQueue {
     TimePoint since{};
     // Its own device and the others have given so many verdicts since then.
     int64_t judged_here = 0, judged_elsewhere = 0;
+    int64_t excused = 0;  // The preparations at its device explain so many of the latter.
   };
 
   // Puts the episode last, even if it was waiting already.
   void Arrive(TimePoint now, JobId job, const Device& device) {
     Leave(job);
     tickets_[job] = arrivals_;
-    const int64_t here = judged_by_device_[device];
-    waiting_[arrivals_++] = {job, device, now, here, judged_ - here};
+    const auto& [here, excused, prepares_until] = devices_[device];
+    const int64_t backlog = std::max<int64_t>(prepares_until - judged_, 0);
+    waiting_[arrivals_++] = {job, device, now, here, judged_ - here, excused - backlog};
   }
   void Leave(JobId job) {
     if (const auto ticket = tickets_.extract(job)) waiting_.erase(ticket.mapped());
   }
   void CountVerdict(const Device& device) {
-    ++judged_by_device_[device];
+    ++devices_[device].judged;
     ++judged_;
+  }
+  // The device gets a task that is new to its worker.
+  void ExpectPreparation(const Device& device) {
+    DeviceTotals& own = devices_[device];
+    const int64_t cost = kVerdictsPerPreparation * std::ssize(devices_);
+    own.excused += cost;
+    own.prepares_until = std::max(own.prepares_until, judged_) + cost;
   }
 
   [[nodiscard]] bool contains(JobId job) const { return tickets_.contains(job); }
@@ -48,8 +58,15 @@ class VerdictQueue {
   }
 
  private:
+  static constexpr int64_t kVerdictsPerPreparation = 10;
+  struct DeviceTotals {
+    int64_t judged = 0, excused = 0;
+    int64_t prepares_until = 0;  // All devices will have given so many verdicts by then.
+  };
+
   [[nodiscard]] Waiting UpToNow(Waiting one) const {
-    const int64_t here = judged_by_device_.at(one.device);
+    const auto& [here, excused, prepares_until] = devices_.at(one.device);
+    one.excused = excused - one.excused;
     one.judged_here = here - one.judged_here;
     one.judged_elsewhere = judged_ - here - one.judged_elsewhere;
     return one;
@@ -57,7 +74,7 @@ class VerdictQueue {
 
   std::map<JobId, int64_t> tickets_;
   std::map<int64_t, Waiting> waiting_;  // Each has the totals at its arrival.
-  std::map<Device, int64_t> judged_by_device_;
+  std::map<Device, DeviceTotals> devices_;
   int64_t arrivals_ = 0, judged_ = 0;
 };
 

@@ -21,8 +21,8 @@
 #include "common/serving/http_call.h"
 #include "common/serving/model_list.h"
 #include "policy/llm/bill.h"
-#include "policy/llm/core/replica_roster.h"
 #include "policy/llm/core/replica_router.h"
+#include "policy/llm/replica_roster.h"
 #include "policy/llm/response_reader.h"
 #include "policy/llm/served_weights.h"
 

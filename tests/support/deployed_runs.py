@@ -11,7 +11,7 @@ ROOT = Path(__file__).resolve().parents[2]
 # A deployment sets these itself, and passes every other key of a model on.
 OWN_KEYS = {"base", "model", "dialect", "url", "puller", "ranks", "train_device", "server_device"}
 OWN_KEYS |= {"key_env", "key_file", "admin_key_env", "admin_key_file"}
-OWN_KEYS |= {"train_hosts", "train_address", "remote_shell"}
+OWN_KEYS |= {"train_hosts", "train_address", "remote_shell", "discover"}
 # Each has a run file's name, the index of a command in its header, and that command's GPUs.
 DEPLOYMENTS = [("qwen3_8b", 0, 8), ("qwen3_8b", 1, 32), ("dr_kernel", 0, 32), ("cuda_agent", 0, 32)]
 

@@ -14,7 +14,7 @@ constexpr double kSlowFactor = 2, kSickFactor = 4, kProbeFactor = 1.1;
 // The long replies of a slower replica hold back every batch, which costs more than this share of
 // the cluster's speed.
 constexpr double kSickFactorAmongMany = 2.5, kDispensableShare = 0.125;
-constexpr size_t kRepliesForPace = 16, kRepliesKept = 128;
+constexpr size_t kRepliesForPace = 16, kRepliesBesideHalt = 96, kRepliesKept = 128;
 constexpr double kOverdueFactor = 2.5;
 constexpr std::ptrdiff_t kLeastOverdueRequests = 4;
 // A pause of the worker's own process can explain anything shorter.
@@ -139,11 +139,24 @@ bool ReplicaHealth::IsSilent(TimePoint now, size_t replica) const {
   if (!own.first_unanswered_poll) return false;
   const TimePoint asked = *own.first_unanswered_poll;
   if (own.unanswered_polls >= kMostUnansweredPolls) return HasPeerRepliedSince(replica, asked);
-  const auto replies = OfPeers(replica, [&](const ReplicaRecord& peer) -> std::optional<double> {
+  return now - asked >= kLeastSlowReply && RepliesOfPeersSince(replica, asked) >= kRepliesForPace;
+}
+
+double ReplicaHealth::RepliesOfPeersSince(size_t replica, TimePoint time) const {
+  const auto count = [&](const ReplicaRecord& peer) -> std::optional<double> {
     return std::ranges::count_if(peer.replies,
-                                 [&](const TimedReply& reply) { return reply.ended > asked; });
-  });
-  return now - asked >= kLeastSlowReply && replies >= kRepliesForPace;
+                                 [&](const TimedReply& reply) { return reply.ended > time; });
+  };
+  return OfPeers(replica, count).value_or(0);
+}
+
+// A puller that stops during an update leaves its server paused, which still answers polls.
+bool ReplicaHealth::IsHalted(TimePoint now, size_t replica) const {
+  const ReplicaRecord& own = replicas_[replica];
+  if (own.open.size() < kRepliesForPace) return false;
+  const TimePoint since = std::max(own.last_reply, std::ranges::min(std::views::values(own.open)));
+  return now - since >= kLeastSlowReply &&
+         RepliesOfPeersSince(replica, since) >= kRepliesBesideHalt;
 }
 
 std::string_view ReplicaHealth::WhySick(TimePoint now, size_t replica, double slowness,
@@ -152,6 +165,7 @@ std::string_view ReplicaHealth::WhySick(TimePoint now, size_t replica, double sl
   if (!HasPeerRepliedSince(replica, TimePoint())) return "";
   if (own.blamed_requests >= kMostBlamedRequests) return "it fails requests that others serve";
   if (IsSilent(now, replica)) return kSilent;
+  if (IsHalted(now, replica)) return "it ends no request";
   const auto working = static_cast<double>(std::ranges::count_if(replicas_, &ReplicaRecord::works));
   const double share_of_speed = 1 / (1 + ((working - 1) * slowness));
   if (slowness >= kSickFactor || (!replies_keep_tokens && slowness >= kSickFactorAmongMany &&

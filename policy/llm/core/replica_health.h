@@ -11,6 +11,7 @@
 //   It has not replied since three requests failed that a peer then served.   sick
 //   It has answered neither a request nor four polls, while a peer replied.   sick
 //   It has answered nothing since a poll, while its peers gave 16 replies.    sick
+//   It has ended none of 16 requests, while its peers gave 96 replies.        sick
 //
 // A sick replica gets only probes, and is well again once it answers one at its peers' pace.
 #pragma once
@@ -108,6 +109,8 @@ class ReplicaHealth {
   [[nodiscard]] std::optional<double> PaceOfPeers(size_t replica, TimePoint since = {}) const;
   [[nodiscard]] std::optional<Duration> OverdueAge(TimePoint now, size_t replica) const;
   [[nodiscard]] Duration ProbeInterval(TimePoint now, size_t replica) const;
+  [[nodiscard]] double RepliesOfPeersSince(size_t replica, TimePoint time) const;
+  [[nodiscard]] bool IsHalted(TimePoint now, size_t replica) const;
   [[nodiscard]] bool IsSilent(TimePoint now, size_t replica) const;
   [[nodiscard]] bool HasPeerRepliedSince(size_t replica, TimePoint time) const;
   [[nodiscard]] std::string_view WhySick(TimePoint now, size_t replica, double slowness,

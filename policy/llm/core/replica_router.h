@@ -50,7 +50,7 @@ class ReplicaRouter {
 
   ReplicaRouter(ReplicaPool::Options options, TimePoint now);
 
-  // Takes the replicas of the model list, among all that there have been (replica_roster.h).
+  // Takes the replicas of the model list, among all that there have been (../replica_roster.h).
   void SetListed(TimePoint now, std::span<const size_t> listed, size_t replicas);
 
   // If it returns a replica, the try counts as started there.

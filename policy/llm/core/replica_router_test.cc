@@ -177,6 +177,17 @@ TEST(ReplicaRouter, AnUnansweredPollIsSicknessOnlyBesideThePeersReplies) {
   EXPECT_TRUE(health.is_silent(0));
 }
 
+TEST(ReplicaRouter, AReplicaThatStaysPausedIsSickBeforeItsRequestsAreOverdue) {
+  TimePoint now = TimePoint() + seconds(1);
+  ReplicaHealth health(2);
+  for (uint64_t request = 0; request < 16; ++request) health.Started(now, 0, request);
+  for (int reply = 0; reply < 96; ++reply) {
+    EXPECT_THAT(health.Review(now += seconds(1)), testing::IsEmpty());
+    health.Replied(now, 1, {seconds(100), 100}, {});
+  }
+  EXPECT_THAT(health.Review(now), testing::SizeIs(1));
+}
+
 TEST(ReplicaRouter, NamesAReplicaWhosePullerHasLongLoadedNothing) {
   const TimePoint now = TimePoint() + seconds(1);
   ReplicaRouter router({.replicas = 2}, now);

@@ -36,7 +36,7 @@ Status SetBaseOfEntry(const std::string& base, toml::table& table) {
 Status CompleteEntry(const NodeModelEntry& entry, const std::string& name, toml::table& table) {
   for (const char* key : {"url", "puller", "dialect", "model", "ranks", "train_device",
                           "server_device", "key_env", "key_file", "admin_key_env", "admin_key_file",
-                          "train_hosts", "train_address", "remote_shell"})
+                          "train_hosts", "train_address", "remote_shell", "discover"})
     if (table.contains(key))
       return Fail(ErrorCode::kInvalidInput,
                   fmt::format("{}: [{}] has `{}`, but `warpsmith train` places the servers and the "

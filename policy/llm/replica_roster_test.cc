@@ -1,4 +1,4 @@
-#include "policy/llm/core/replica_roster.h"
+#include "policy/llm/replica_roster.h"
 
 #include <gmock/gmock.h>
 
