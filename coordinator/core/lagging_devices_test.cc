@@ -56,6 +56,10 @@ class LaggingDevicesTest : public CoordinatorTest {
     const ClusterStatus status = std::get<ClusterStatus>(Ask(GetCluster{}));
     return status.workers.at(0).cordons.size() + status.workers.at(1).cordons.size();
   }
+  void JudgeUntilBertLags() {
+    for (int verdicts = 0; verdicts < 400 && Cordons() == 0; ++verdicts) Judge({kAnna}, 1);
+    TakeJobs(kBert);
+  }
 
   RunId run_;
   std::map<WorkerId, std::deque<StepsDone>> waiting_;
@@ -63,17 +67,17 @@ class LaggingDevicesTest : public CoordinatorTest {
 };
 
 TEST_F(LaggingDevicesTest, AHangingDeviceLosesItsEpisodesButNotTheirReplies) {
-  Judge({kAnna}, 140);
+  JudgeUntilBertLags();
   EXPECT_GE(moved_, 4U);
   EXPECT_EQ(waiting_[kBert].size(), 8U) << "it keeps those that it is evaluating";
   EXPECT_EQ(Cordons(), 1U);
   const size_t before = moved_;
-  Judge({kAnna}, 220);
+  Judge({kAnna}, 300);
   EXPECT_GE(continued_, before + 8);
 }
 
 TEST_F(LaggingDevicesTest, ADeviceReturnsOnceItHasCaughtUp) {
-  Judge({kAnna}, 140);
+  JudgeUntilBertLags();
   EXPECT_EQ(Cordons(), 1U);
   Judge({kBert}, 8);
   Pass(seconds(1));

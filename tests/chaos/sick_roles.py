@@ -102,7 +102,7 @@ def play_sick_roles(folder, binaries, tuning, faults, seed):
     with sqlite3.connect(folder / STATE / "coordinator/store.sqlite") as store:
         (accepted,) = store.execute("SELECT COUNT(*) FROM trajectories").fetchone()
         (given_up,) = store.execute("SELECT SUM(masked_evaluations) FROM jobs").fetchone()
-    logs = "".join(path.read_text() for path in (folder / STATE / "logs").glob("*.log"))
+    logs = "".join(path.read_text() for path in (folder / STATE).rglob("*.log"))
     events = ("replica_sick", "replica_recovered", "reply_moved", "episode_moved")
     return {
         "faults": dict(played),
