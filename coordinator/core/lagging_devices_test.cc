@@ -33,7 +33,8 @@ class LaggingDevicesTest : public CoordinatorTest {
       moved_ += std::erase_if(waiting_[worker],
                               [&](const StepsDone& one) { return one.job == cancel.job; });
     for (const AssignJob& job : Heard<AssignJob>(worker)) {
-      StepsDone verdict = Turns(job, 1, kWeights), reply = verdict;
+      StepsDone verdict = Turns(job, 1, kWeights);
+      StepsDone reply = verdict;
       reply.steps.resize(1);
       reply.ended = false;
       if (verdict.first == 0) Says(worker, std::move(reply));
