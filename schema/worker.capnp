@@ -259,7 +259,8 @@ struct CancelJob {
 }
 
 struct RecallJob {
-  # The episode's run is paused. The worker starts no further reply, and returns the job once its
+  # The episode's run is paused, or another run has the turn at its model's servers.
+  # The worker starts no further reply, and returns the job once its
   # steps are stored. The coordinator repeats this in reply to each Progress.
   job @0 :UInt64 $Record.type("JobId");
   fence @1 :Fence;

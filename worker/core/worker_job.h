@@ -55,7 +55,7 @@ struct WorkerJob {
   std::variant<EvaluationWork, EpisodeWork> work;
   // Evaluations that wait for the lane: 0 for an episode's, or the places of candidates.
   std::deque<size_t> ready;
-  bool recalled = false;  // Its run is paused, so it returns to the coordinator.
+  bool recalled = false;  // The coordinator has sent RecallJob, so the job returns to it.
   bool baseline_asked = false;
   bool baseline_prepared = false;
   bool preparation_considered = false;  // These two belong to task_preparer.h.

@@ -254,7 +254,7 @@ Json StreamAssembler::Body() const {
     body["object"] = "chat.completion";
     body["choices"] = Json::array(
         {{{"index", 0}, {"message", std::move(message)}, {"finish_reason", finish_reason_}}});
-    // Older releases of vLLM leave out the chunks that their reasoning parser holds back.
+    // A reasoning parser may drop a chunk, and training must not get ids with a gap.
     if (!ids_.empty() && CountIn(ObjectIn(body, "usage"), "completion_tokens") == std::ssize(ids_))
       body["choices"][0].update({{"prompt_token_ids", prompt_ids_},
                                  {"token_ids", ids_},

@@ -50,7 +50,7 @@ class ReplicaHealth {
 
   explicit ReplicaHealth(size_t replicas) : replicas_(replicas) {}
 
-  // A replica that is not listed is nobody's peer, and gets no probe.
+  // The rules exclude an unlisted replica from the peers, and do not probe it.
   void SetListed(size_t replica, bool is_listed);
   [[nodiscard]] bool is_listed(size_t replica) const { return replicas_.at(replica).is_listed; }
 
