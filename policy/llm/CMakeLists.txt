@@ -1,6 +1,7 @@
 warpsmith_library(policy_llm
   SRCS checkpoints.cc context_length.cc core/kv_reservations.cc core/load_reading.cc core/moved_reply.cc core/prompt_data.cc core/replica_choice.cc core/replica_health.cc core/replica_pool.cc replica_roster.cc core/replica_router.cc core/reply_faults.cc core/slot_estimator.cc
-    free_sampling_check.cc generated_starters.cc llm_policy.cc model_client.cc model_client_replicas.cc model_room.cc
+    free_sampling_check.cc generated_starters.cc llm_policy.cc model_client.cc model_client_moves.cc
+    model_client_question.cc model_client_replicas.cc model_room.cc
     model_sampler.cc prompt_fit.cc prompt_renderer.cc pushed_weights.cc response_reader.cc side_calls.cc weight_updates.cc
   DEPS model_list policy_core runtime model base fmt::fmt nlohmann_json::nlohmann_json)
 

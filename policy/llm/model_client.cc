@@ -1,7 +1,6 @@
 #include "policy/llm/model_client.h"
 
 #include <curl/curl.h>
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <atomic>
@@ -12,47 +11,20 @@
 #include "common/base/check.h"
 #include "common/model/runs/set_aside.h"
 #include "common/runtime/log.h"
-#include "common/serving/http_call.h"
-#include "common/wire/json.h"
-#include "policy/llm/core/prompt_data.h"
-#include "policy/llm/side_calls.h"
+#include "policy/llm/model_client_question.h"
 
 namespace warpsmith {
 namespace {
 
 constexpr int kIdleMs = 60'000;  // a new question wakes the thread
 constexpr Duration kLoadPollTimeout = std::chrono::seconds(10);
-constexpr Duration kLookupTimeout = std::chrono::seconds(30);
 constexpr Duration kRecheckKvCache = std::chrono::seconds(5);  // Idle reservations expire.
-// vLLM's front end answers an abort at once, however slow its engine is. The replies follow.
-constexpr Duration kAbortTimeout = std::chrono::seconds(1);
-constexpr Duration kAbortedReplyTimeout = std::chrono::seconds(30);
-constexpr Duration kLongestRetryAfter = std::chrono::minutes(5);
-constexpr Duration kReviewInterval = std::chrono::milliseconds(200);
-constexpr Duration kProgressReportInterval = std::chrono::seconds(5);
 // This sets the timeout of a call without a limit, and bounds the estimate of its cost.
 constexpr int64_t kUnlimitedReplyTokens = 128'000;
 
 TimePoint Now() { return SystemClock().Now(); }
 long Ms(Duration duration) {
   return static_cast<long>(std::chrono::ceil<std::chrono::milliseconds>(duration).count());
-}
-
-bool IsEventStream(CURL* easy) {
-  long status = 0;
-  const char* type = nullptr;
-  curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
-  curl_easy_getinfo(easy, CURLINFO_CONTENT_TYPE, &type);
-  return status / 100 == 2 && type != nullptr &&
-         std::string_view(type).starts_with("text/event-stream");
-}
-
-std::vector<std::string> ResponseHeaders(CURL* easy) {
-  std::vector<std::string> lines;
-  for (curl_header* header = nullptr;
-       (header = curl_easy_nextheader(easy, CURLH_HEADER, -1, header)) != nullptr;)
-    lines.push_back(fmt::format("{}: {}", header->name, header->value));
-  return lines;
 }
 
 KvReservations::ConversationId NextConversationId() {
@@ -64,184 +36,6 @@ KvReservations::ConversationId NextConversationId() {
 
 EpisodeCache::EpisodeCache(bool extends)
     : conversation(extends ? std::optional(NextConversationId()) : std::nullopt) {}
-
-struct ModelClient::Question {
-  const ModelServer* server = nullptr;
-  RoutedRequest route;
-  bool is_probe = false;  // It copies another question, and its reply is discarded.
-  bool waits_if_down = true;
-  ReplicaCall call;
-  Duration timeout{};
-  Done done;
-  std::optional<Tries> tries;
-  TimePoint not_before{};
-  bool dropped = false;  // by Drop, while it is on its way
-  // The call waits until the server's tokenizer has decided about these words, the last one first.
-  std::vector<std::string> doubtful_words;
-  std::string tokenize_request;  // It is set while the tries are for the last of them.
-
-  // Of the try that is on its way; the client's thread alone touches them.
-  std::optional<HttpTransfer> transfer;
-  const Replica* replica = nullptr;
-  size_t replica_index = 0;
-  std::optional<ResponseReader> response;
-  TimePoint began{}, deadline{};
-  std::optional<TimePoint> leaves_by;  // The server has been asked to abort the try.
-  TimePoint* servers_last_output = nullptr;
-  // These span all tries.
-  std::vector<SetAsideItems> failed_tries;
-  TimePoint progress_reported{};
-  bool has_streamed = false;
-
-  // Returns `route`, with what has changed since the last call.
-  const RoutedRequest& Route() {
-    if (call.cached) route.cached = call.cached->replica;
-    if (!call.weights) return route;
-    if (auto serving = call.weights->Among(route.preferred); !serving.empty())
-      route.with_weights = std::move(serving);
-    route.weights_since = call.weights->since();
-    return route;
-  }
-  // A lookup samples nothing, so it takes no slot of a replica.
-  [[nodiscard]] bool is_lookup() const {
-    return call.lists_models || !call.lookup_path.empty() || !tokenize_request.empty();
-  }
-  // Sets `tokenize_request` for the next unknown word. After the last one, it finishes the body.
-  void PrepareNextTry() {
-    tokenize_request.clear();
-    if (!call.special_tokens) return;
-    while (!doubtful_words.empty() && !call.special_tokens->IsUnknown(doubtful_words.back()))
-      doubtful_words.pop_back();
-    if (!doubtful_words.empty())
-      tokenize_request =
-          SpecialTokens::TokenizeRequest(*server->dialect, server->model, doubtful_words.back())
-              .value_or("");
-    if (tokenize_request.empty())
-      call.body = std::exchange(call.special_tokens, {})->BreakInRequest(std::move(call.body));
-  }
-  [[nodiscard]] std::string Url() const {
-    if (!tokenize_request.empty()) return UrlOfPath(replica->server, "/tokenize");
-    if (!call.lookup_path.empty()) return UrlOfPath(replica->server, call.lookup_path);
-    if (!call.lists_models) return replica->server.url + std::string(call.dialect->path);
-    return replica->server.url + (loads_model() ? "/models?load" : "/models");
-  }
-  // The embedded server must load its model to report the context, which may take minutes.
-  [[nodiscard]] bool loads_model() const {
-    return call.lists_models && server->training.server == "embedded";
-  }
-  // Tells the router that the try has ended, with a reply or without one.
-  void EndTry(ReplicaRouter& router, const ModelReply* reply) const {
-    if (is_lookup()) return;
-    std::optional<ReplicaRouter::Reply> sizes;
-    if (reply != nullptr) sizes = {reply->prompt_tokens, reply->tokens};
-    router.Ended(Now(), route, replica_index, began, sizes);
-    if (reply != nullptr && call.cached) call.cached->replica = replica_index;
-  }
-  // Returns false to end the transfer.
-  [[nodiscard]] bool Receive(std::string_view bytes) {
-    ResponseReader::Received received = response->Append(bytes, IsEventStream(transfer->easy()));
-    if (received.has_output) {
-      *servers_last_output = Now();
-      deadline = Now() + timeout;
-      ReportProgress();
-    }
-    PassOn(std::move(received.events));
-    return !response->is_too_large();
-  }
-  void PassOn(std::string events) {
-    if (!call.observer.streamed || events.empty()) return;
-    call.observer.streamed(std::exchange(has_streamed, true) ? std::vector<std::string>()
-                                                             : ResponseHeaders(transfer->easy()),
-                           std::move(events));
-  }
-  void ReportProgress() {
-    if (!call.progressed || Now() < progress_reported + kProgressReportInterval) return;
-    progress_reported = Now();
-    call.progressed();
-  }
-  // Returns how the try has ended, and bills it.
-  TryResult ReadResponse(ResponseReader::TransferEnd how, const std::string& why) {
-    long status = 0;
-    long sent = 0;
-    curl_off_t retry_after = 0;
-    curl_easy_getinfo(transfer->easy(), CURLINFO_RESPONSE_CODE, &status);
-    curl_easy_getinfo(transfer->easy(), CURLINFO_REQUEST_SIZE, &sent);
-    curl_easy_getinfo(transfer->easy(), CURLINFO_RETRY_AFTER, &retry_after);
-    if (how == ResponseReader::TransferEnd::kWhole)
-      PassOn(response->UnfinishedEvent());
-    else if (sent == 0)
-      how = ResponseReader::TransferEnd::kNotSent;
-    TryResult result = response->End(how, static_cast<int>(status), why, Now() - began);
-    if (!result.reply) result.why += transfer->proxy().Note(status != 0);
-    if (retry_after > 0)
-      result.end.retry_after = std::min<Duration>(
-          kLongestRetryAfter, std::chrono::seconds(std::min<curl_off_t>(retry_after, 3600)));
-    if (call.bill && !is_lookup()) call.bill->Add(result.billed);
-    return result;
-  }
-};
-
-struct ModelClient::Loop {
-  CURLM* multi = curl_multi_init();
-  std::map<CURL*, std::shared_ptr<Question>> open;
-  std::optional<SideCalls> side_calls{multi};
-  TimePoint next_review{};
-  std::map<const ModelServer*, TimePoint> last_output;  // It is TimePoint() before the first.
-
-  ~Loop() {
-    for (auto& [easy, question] : open) curl_multi_remove_handle(multi, easy);
-    open.clear();
-    side_calls.reset();
-    curl_multi_cleanup(multi);
-  }
-  // The questions of a run mostly have the same words, so one lookup at a time serves them all.
-  [[nodiscard]] bool IsLookingUpWord(const SpecialTokens* tokens) const {
-    return std::ranges::any_of(open, [&](const auto& transfer) {
-      return transfer.second->call.special_tokens.get() == tokens;
-    });
-  }
-  void Begin(const std::shared_ptr<Question>& question, const ReplicaRoster& roster,
-             size_t replica_index);
-  void End(CURL* easy) {
-    const auto found = open.find(easy);
-    curl_multi_remove_handle(multi, easy);
-    found->second->transfer.reset();
-    found->second->response.reset();
-    open.erase(found);
-  }
-};
-
-void ModelClient::Loop::Begin(const std::shared_ptr<Question>& question,
-                              const ReplicaRoster& roster, size_t replica_index) {
-  const ModelServer& server = *question->server;
-  const Replica* replica = &roster.at(replica_index);
-  if (!question->tries) question->tries.emplace(server.rules, Now());
-  question->replica = replica;
-  question->replica_index = replica_index;
-  question->response.emplace(ResponseReader::Request{
-      question->call.dialect, replica->server.key, MostTokens(question->call.body),
-      question->call.max_tokens, question->call.observer.hides_usage});
-  question->servers_last_output = &last_output[&server];
-  question->began = Now();
-  question->leaves_by.reset();
-  question->deadline =
-      Now() +
-      (question->is_lookup() && !question->loads_model() ? kLookupTimeout : question->timeout);
-  question->transfer.emplace(
-      replica->server, question->Url(),
-      question->tokenize_request.empty() ? question->call.body : question->tokenize_request,
-      Duration::zero(),  // EndSilentTries takes the place of libcurl's timeout.
-      [](char* bytes, size_t one, size_t count, void* to) -> size_t {
-        return static_cast<Question*>(to)->Receive({bytes, one * count}) ? one * count : 0;
-      },
-      question.get());
-  for (const std::string& header : question->call.headers) question->transfer->AddHeader(header);
-  if (question->call.dialect->api == ModelApi::kMessages && !replica->server.key.empty())
-    question->transfer->AddHeader("x-api-key: " + replica->server.key);
-  CURL* easy = question->transfer->easy();
-  curl_multi_add_handle(multi, easy);
-  open[easy] = question;
-}
 
 ModelClient::ModelClient() {
   static const bool ready = curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK;
@@ -351,99 +145,9 @@ std::optional<ModelReply> ModelClient::Abandon(Question& question) {
   return std::move(result.beginning);
 }
 
-bool ModelClient::EndAsMoved(Question& question, std::optional<ModelReply> beginning) {
-  if (!question.call.moved || !beginning || beginning->ids.empty()) return false;
-  questions_.erase(question.route.id);
-  moves_.emplace_back(
-      std::bind_front(question.call.moved, *std::move(beginning), question.replica_index));
-  return true;
-}
-
 void ModelClient::EndDropped() {
   for (const std::shared_ptr<Question>& question : std::exchange(dropped_, {}))
     if (question->transfer) Abandon(*question);
-}
-
-// A request that starts again keeps its seed, so the move does not favor short replies.
-void ModelClient::ReviewReplicas() {
-  const TimePoint now = Now();
-  if (now < NextReview()) return;
-  loop_->next_review = now + kReviewInterval;
-  for (auto& [server, fleet] : fleets_)
-    for (const auto& [replica, why] : fleet.router.Review(now))
-      LogWarn("replica_sick", {{"model", server->name},
-                               {"replica", fleet.roster.name(replica)},
-                               {"why", std::string(why)}});
-  std::vector<std::shared_ptr<Question>> leaving;
-  std::map<const Replica*, std::vector<std::shared_ptr<Question>>> aborted;
-  for (const auto& [easy, question] : loop_->open) {
-    ReplicaRouter& router = RouterOf(*question);
-    const size_t replica = question->replica_index;
-    if (question->has_streamed) continue;
-    if (question->leaves_by) {
-      if (now >= *question->leaves_by) leaving.push_back(question);
-    } else if (question->is_probe) {
-      if (router.health().IsProbeOverdue(now, replica)) leaving.push_back(question);
-    } else if (router.IsTroubled(replica) &&
-               router.ShouldMove(now, question->Route(), replica, question->began)) {
-      const bool aborts = !question->call.engine_id.empty() && !router.health().is_silent(replica);
-      (aborts ? aborted[question->replica] : leaving).push_back(question);
-    }
-  }
-  for (auto& [replica, questions] : aborted) AbortAtServer(std::move(questions));
-  for (const std::shared_ptr<Question>& question : leaving)
-    if (!EndAsMoved(*question, Abandon(*question)) && !question->is_probe)
-      unsent_[question->route.id] = question;
-}
-
-void ModelClient::AbortAtServer(std::vector<std::shared_ptr<Question>> leaving) {
-  Json ids = Json::array();
-  const TimePoint asked = Now();
-  for (const std::shared_ptr<Question>& question : leaving) {
-    ids.push_back(question->call.engine_id);
-    question->leaves_by = asked + kAbortedReplyTimeout;
-  }
-  const HttpEndpoint& endpoint = leaving.front()->replica->server;
-  loop_->side_calls->Start(
-      endpoint, "/abort_requests", JsonLine(Json{{"request_ids", ids}}), kAbortTimeout,
-      [this, asked, leaving = std::move(leaving)](const std::optional<HttpResponse>& response) {
-        if (response && KindOfStatus(response->status) == TryEnd::Kind::kReplied) return;
-        for (const std::shared_ptr<Question>& question : leaving)
-          if (question->leaves_by) question->leaves_by = asked;
-        loop_->next_review = asked;
-      });
-}
-
-TimePoint ModelClient::NextReview() const {
-  const auto has_peers = [&](const auto& one) {
-    return fleets_.at(one.second->server).roster.size() > 1;
-  };
-  return std::ranges::any_of(loop_->open, has_peers) ? loop_->next_review : TimePoint::max();
-}
-
-void ModelClient::StartProbe(TimePoint now, const Question& model) {
-  const auto replica = RouterOf(model).health().StartProbe(now);
-  if (!replica) return;
-  auto probe = std::make_shared<Question>();
-  probe->server = model.server;
-  probe->is_probe = true;
-  probe->call = {.dialect = model.call.dialect,
-                 .body = model.call.body,
-                 .max_tokens = model.call.max_tokens,
-                 .headers = model.call.headers,
-                 .bill = model.call.bill,
-                 .weights = model.call.weights};
-  probe->timeout = model.timeout;
-  loop_->Begin(probe, FleetOf(*model.server).roster, *replica);
-}
-
-void ModelClient::EndProbe(const Question& probe, const std::optional<ModelReply>& reply) {
-  std::optional<TimedReply> timed;
-  if (reply) timed = {Now() - probe.began, reply->tokens};
-  if (RouterOf(probe).health().ProbeEnded(Now(), probe.replica_index, timed))
-    LogInfo("replica_recovered",
-            {{"model", probe.server->name},
-             {"replica", FleetOf(*probe.server).roster.name(probe.replica_index)}});
 }
 
 ReplicaRouter::Choice ModelClient::StartQuestion(TimePoint now,
