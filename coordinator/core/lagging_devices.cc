@@ -40,7 +40,7 @@ void LaggingDevices::Review(TimePoint now) {
     if (queue->arrivals() < lag.next_arrival && now < lag.next_time) continue;
     lag.next_arrival = queue->arrivals() + 1 + (queue->size() / kLagReviewsPerQueue);
     lag.next_time = now + kLagReviewPeriod;
-    const std::set<Device> lagging = ReviewRun(now, *live->second);
+    const std::set<Device> lagging = ReviewRun(now, *live->second, lag.hung);
     has_changed |= std::exchange(lag.lagging, lagging) != lagging;
   }
   if (has_changed) Publish(now);
@@ -61,8 +61,11 @@ auto LaggingDevices::DevicesOf(TimePoint now, const TrainingRun& run) const -> s
   return devices;
 }
 
-auto LaggingDevices::ReviewRun(TimePoint now, const TrainingRun& run) -> std::set<Device> {
+auto LaggingDevices::ReviewRun(TimePoint now, const TrainingRun& run, std::set<Device>& hung)
+    -> std::set<Device> {
   const std::vector<VerdictQueue::Waiting> all = run.verdicts.OldestFirst();
+  for (const VerdictQueue::Waiting& waiting : all)
+    if (waiting.judged_here > 0) hung.erase(waiting.device);
   if (std::ranges::none_of(all, [&](const VerdictQueue::Waiting& one) {
         return one.judged_elsewhere >= kLagVerdictsPerDevice ||
                now - one.since >= kHangBesideIdleDevice;
@@ -81,8 +84,9 @@ auto LaggingDevices::ReviewRun(TimePoint now, const TrainingRun& run) -> std::se
   std::vector<std::pair<JobId, bool>> moving;
   for (const auto& [device, queue] : queues) {
     // A device serves its jobs in rounds, so the others' queues alone explain some of the wait.
-    const int64_t limit =
-        (patience * kLagVerdictsPerDevice * peers) + (2 * (std::ssize(all) - std::ssize(queue)));
+    const int64_t least_limit = patience * kLagVerdictsPerDevice * peers;
+    const int64_t limit = least_limit + (2 * (std::ssize(all) - std::ssize(queue)));
+    const int64_t lag_limit = hung.contains(device) ? least_limit : limit;
     const auto hangs = [&](const VerdictQueue::Waiting& one) {
       const int factor = 1 << std::min(state_.jobs.Find(one.job)->attempt - 1, kMostLagDoublings);
       if (run.AwaitsPreparation(one.job) && one.judged_here > 0) return false;
@@ -92,13 +96,14 @@ auto LaggingDevices::ReviewRun(TimePoint now, const TrainingRun& run) -> std::se
               now - one.since >= factor * kHangBesideIdleDevice);
     };
     const auto lags = [&](const VerdictQueue::Waiting& one) {
-      const bool is_late = one.judged_elsewhere - one.excused >= limit &&
+      const bool is_late = one.judged_elsewhere - one.excused >= lag_limit &&
                            !run.AwaitsPreparation(one.job) &&
                            one.judged_elsewhere > kLagFactor * peers * one.judged_here;
       return is_late || (one.judged_here == 0 && hangs(one));
     };
     if (std::ranges::none_of(queue, lags)) continue;
     lagging.insert(device);
+    if (queue.front().judged_here == 0) hung.insert(device);
     others.erase(device);
     for (size_t place = 0; place < queue.size(); ++place) {
       const VerdictQueue::Waiting& one = queue[place];

@@ -4,7 +4,7 @@
 // given twice as many verdicts, and 64 beyond twice its own queue. The rule needs no clock, so slow
 // tasks or an overloaded cluster condemn no device. A small run gives too few verdicts for it, so a
 // wait of five minutes beside an idle device counts too. New tasks and validation rounds raise the
-// limit.
+// limit. The others' queues do not excuse a device that has hung and has given no verdict since.
 //
 // A lagging device gets no new job. Its waiting episodes go on elsewhere with their stored replies,
 // but for the few that it is evaluating. Those move later, and twice as late after each move,
@@ -37,10 +37,12 @@ class LaggingDevices {
     int64_t next_arrival = 0;  // The next review is due then, or at `next_time`.
     TimePoint next_time{};
     std::set<Device> lagging;
+    std::set<Device> hung;  // Each has lagged without a verdict, and none has been seen since.
   };
 
   // Moves episodes, and returns the devices that lag.
-  [[nodiscard]] std::set<Device> ReviewRun(TimePoint now, const TrainingRun& run);
+  [[nodiscard]] std::set<Device> ReviewRun(TimePoint now, const TrainingRun& run,
+                                           std::set<Device>& hung);
   // Returns the devices that could take the run's episodes if they did not lag.
   [[nodiscard]] std::set<Device> DevicesOf(TimePoint now, const TrainingRun& run) const;
   void Publish(TimePoint now);

@@ -87,6 +87,17 @@ TEST_F(LaggingDevicesTest, ADeviceReturnsOnceItHasCaughtUp) {
   EXPECT_FALSE(waiting_[kBert].empty());
 }
 
+TEST_F(LaggingDevicesTest, ADeviceThatStillHangsIsFoundSooner) {
+  const auto verdicts_until = [&](size_t cordons) {
+    int verdicts = 0;
+    for (; verdicts < 1000 && Cordons() != cordons; ++verdicts) Judge({kAnna}, 1);
+    return verdicts;
+  };
+  const int first = verdicts_until(1);
+  ASSERT_LT(verdicts_until(0), 1000);
+  EXPECT_LT(verdicts_until(1), first - 10);
+}
+
 TEST_F(LaggingDevicesTest, TheOnlyDeviceThatJudgesNeverLags) {
   for (int round = 0; round < 40; ++round) {
     Judge({kAnna}, 20);
