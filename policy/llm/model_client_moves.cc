@@ -1,4 +1,5 @@
 // The model client's moves of requests off sick replicas, and its probes of those replicas.
+#include <algorithm>
 #include <functional>
 #include <utility>
 
@@ -18,6 +19,12 @@ constexpr Duration kReviewInterval = std::chrono::milliseconds(200);
 
 bool ModelClient::EndAsMoved(Question& question, std::optional<ModelReply> beginning) {
   if (!question.call.moved || !beginning || beginning->ids.empty()) return false;
+  ReplicaRouter& router = RouterOf(question);
+  const TimePoint now = SystemClock().Now();
+  router.health().Moved(
+      now, question.replica_index,
+      {now - question.began, std::max(beginning->tokens, std::ssize(beginning->ids)),
+       router.pool().DecodingShare(question.replica_index)});
   questions_.erase(question.route.id);
   moves_.emplace_back(
       std::bind_front(question.call.moved, *std::move(beginning), question.replica_index));

@@ -48,6 +48,11 @@ std::optional<double> PaceOf(const std::deque<TimedReply>& replies, TimePoint si
 
 }  // namespace
 
+void ReplicaHealth::ReplicaRecord::Add(TimePoint now, const TimedReply& reply) {
+  replies.emplace_back(reply).ended = now;
+  if (replies.size() > kRepliesKept) replies.pop_front();
+}
+
 void ReplicaHealth::SetListed(size_t replica, bool is_listed) {
   replicas_.resize(std::max(replicas_.size(), replica + 1));
   replicas_[replica].is_listed = is_listed;
@@ -67,8 +72,7 @@ void ReplicaHealth::Replied(TimePoint now, size_t replica, const TimedReply& rep
   own.last_reply = now;
   own.blamed_requests = own.unanswered_polls = 0;
   own.first_unanswered_poll.reset();
-  own.replies.emplace_back(reply).ended = now;
-  if (own.replies.size() > kRepliesKept) own.replies.pop_front();
+  own.Add(now, reply);
   for (size_t index = 0; index < replicas_.size(); ++index) {
     ReplicaRecord& other = replicas_[index];
     const auto blames = [&](const FailedTry& one) {
@@ -76,6 +80,10 @@ void ReplicaHealth::Replied(TimePoint now, size_t replica, const TimedReply& rep
     };
     if (std::ranges::any_of(failed, blames)) ++other.blamed_requests;
   }
+}
+
+void ReplicaHealth::Moved(TimePoint now, size_t replica, const TimedReply& part) {
+  if (is_slow(replica)) replicas_[replica].Add(now, part);
 }
 
 void ReplicaHealth::PollStarted(TimePoint now, size_t replica) {

@@ -59,6 +59,8 @@ class ReplicaHealth {
   // `failed` lists the request's earlier tries.
   void Replied(TimePoint now, size_t replica, const TimedReply& reply,
                std::span<const FailedTry> failed);
+  // Only short replies end at a slow replica, so the parts of those that leave it count too.
+  void Moved(TimePoint now, size_t replica, const TimedReply& part);
   void PollStarted(TimePoint now, size_t replica);
   void Polled(size_t replica, bool answered);
 
@@ -98,6 +100,7 @@ class ReplicaHealth {
     TimePoint probe_due{};
     std::optional<TimePoint> probe_began, recovered;
 
+    void Add(TimePoint now, const TimedReply& reply);
     [[nodiscard]] bool is_sick() const { return !sickness.empty(); }
     [[nodiscard]] bool works() const { return is_listed && !is_sick(); }
   };

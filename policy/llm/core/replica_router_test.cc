@@ -188,6 +188,19 @@ TEST(ReplicaRouter, AReplicaThatStaysPausedIsSickBeforeItsRequestsAreOverdue) {
   EXPECT_THAT(health.Review(now), testing::SizeIs(1));
 }
 
+TEST(ReplicaRouter, TheRepliesThatLeaveASlowReplicaShowHowSlowItIs) {
+  TimePoint now = TimePoint() + seconds(1);
+  ReplicaHealth health(2);
+  for (int reply = 0; reply < 16; ++reply) {
+    health.Replied(now += seconds(1), 0, {seconds(3), 100}, {});
+    health.Replied(now, 1, {seconds(1), 100}, {});
+  }
+  EXPECT_THAT(health.Review(now, true), testing::IsEmpty());
+  health.Moved(now, 0, {seconds(100), 1000});
+  health.Replied(now, 1, {seconds(1), 100}, {});
+  EXPECT_THAT(health.Review(now, true), testing::SizeIs(1));
+}
+
 TEST(ReplicaRouter, NamesAReplicaWhosePullerHasLongLoadedNothing) {
   const TimePoint now = TimePoint() + seconds(1);
   ReplicaRouter router({.replicas = 2}, now);
