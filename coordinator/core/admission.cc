@@ -11,6 +11,18 @@ namespace {
 // take about this many times the mean (benchmarks/throughput).
 constexpr int64_t kSlowestOverMean = 4;
 constexpr int64_t kMinStepsPerLimit = 4;
+constexpr int64_t kSharesPerIdleDevice = 4, kMostEvaluatingOverRoom = 3;
+
+// An episode stays with its device, so only new groups give work to one that is idle beside a long
+// queue, as after a hang. Each idle device therefore raises the limit. So does a lagging one, which
+// then finds replies to judge when it recovers.
+int64_t MostEvaluating(const ClusterRoom& room, int64_t busy_devices) {
+  const int64_t idle = std::min(room.devices - busy_devices + room.lagging, room.devices);
+  if (idle <= 0) return room.evaluations;
+  return std::min(
+      kMostEvaluatingOverRoom * room.evaluations,
+      room.evaluations + (kSharesPerIdleDevice * idle * room.evaluations / room.devices));
+}
 
 int64_t BatchesFor(int64_t episodes, const Algorithm& algorithm) {
   return (episodes + algorithm.batch_episodes - 1) / algorithm.batch_episodes;
@@ -56,7 +68,8 @@ AdmissionLimit LimitOfCluster(const std::optional<ClusterRoom>& room, const Epis
   // Groups start as a whole, so the requests swing around the room by half a group.
   if (counts.awaiting_reply > 0 && counts.awaiting_reply + (group_episodes / 2) > room->requests)
     return AdmissionLimit::kServersFull;
-  if (counts.evaluating > room->evaluations) return AdmissionLimit::kEvaluatorsBehind;
+  if (counts.evaluating > MostEvaluating(*room, counts.busy_devices))
+    return AdmissionLimit::kEvaluatorsBehind;
   return AdmissionLimit::kNone;
 }
 

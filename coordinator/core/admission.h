@@ -25,6 +25,8 @@ enum class AdmissionLimit : uint8_t {
 struct ClusterRoom {
   int64_t requests = 0;     // So many open requests keep the run's share of the servers busy.
   int64_t evaluations = 0;  // So many episodes keep the workers' devices busy.
+  int64_t devices = 0;      // So many devices can judge its episodes.
+  int64_t lagging = 0;      // So many of them lag behind the others.
   bool operator==(const ClusterRoom&) const = default;
 };
 
@@ -37,6 +39,7 @@ struct EpisodeCounts {
   int64_t awaiting_reply = 0;   // queued or leased episodes, also of validation, that need a reply
   int64_t accepted = 0;         // finished training episodes that a step can use
   int64_t of_ended_groups = 0;  // a part of `accepted`
+  int64_t busy_devices = 0;     // An episode waits at each of these.
 };
 
 // Returns the staleness limit in force. An adaptive limit lets an episode take four times as long

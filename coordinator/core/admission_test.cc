@@ -112,6 +112,37 @@ TEST_F(AdmissionTest, EpisodesAtTheEvaluatorsLeaveRoomInTheServersUntilTheyQueue
   EXPECT_EQ(Limit(), AdmissionLimit::kEvaluatorsBehind);
 }
 
+TEST_F(AdmissionTest, AnIdleDeviceGetsNewGroupsBesideALongQueue) {
+  Begin(1024);
+  ServersHold(32);
+  ASSERT_EQ(Started(), 32U);
+  for (size_t job = 0; job < 32; ++job) Replies(job);
+  ASSERT_EQ(Limit(), AdmissionLimit::kEvaluatorsBehind);
+  Says(kBert, RegisterWorker{.name = kBert.value(),
+                             .devices = {{.kind = DeviceKind::kHost}},
+                             .policies = {"trained_llm"},
+                             .credits = 8,
+                             .sampling_credits = 1024});
+  Says(kBert, WeightsInUse{run_, kFirst});
+  ServersHold(32);
+  Pass(std::chrono::seconds(1));
+  EXPECT_GE(Heard<AssignJob>(kBert).size(), 8U);
+}
+
+TEST(Admission, IdleDevicesAtMostTripleTheEpisodesThatMayWaitForAVerdict) {
+  ClusterRoom room{.requests = 256, .evaluations = 160, .devices = 16};
+  const auto admits = [&](int64_t evaluating, int64_t busy_devices) {
+    const EpisodeCounts counts{.evaluating = evaluating, .busy_devices = busy_devices};
+    return LimitOfCluster(room, counts, 8) == AdmissionLimit::kNone;
+  };
+  for (const auto& [busy_devices, most] : {std::pair(16, 160), {15, 200}, {1, 480}}) {
+    EXPECT_TRUE(admits(most, busy_devices));
+    EXPECT_FALSE(admits(most + 1, busy_devices));
+  }
+  room.lagging = 1;
+  EXPECT_TRUE(admits(200, 16));
+}
+
 TEST_F(AdmissionTest, EpisodesThatWaitForABuildDoNotKeepTheServersFromOtherWork) {
   Begin(1024);
   ServersHold(32);

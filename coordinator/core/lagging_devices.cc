@@ -40,6 +40,11 @@ void LaggingDevices::Review(TimePoint now) {
     if (queue->arrivals() < lag.next_arrival && now < lag.next_time) continue;
     lag.next_arrival = queue->arrivals() + 1 + (queue->size() / kLagReviewsPerQueue);
     lag.next_time = now + kLagReviewPeriod;
+    std::erase_if(lag.hung, [&](const auto& hung) {
+      const bool has_recovered = queue->judged_by(hung.first) > hung.second;
+      if (has_recovered) ShareQueuesWith(now, *live->second, hung.first);
+      return has_recovered;
+    });
     const std::set<Device> lagging = ReviewRun(now, *live->second, lag.hung);
     has_changed |= std::exchange(lag.lagging, lagging) != lagging;
   }
@@ -61,11 +66,9 @@ auto LaggingDevices::DevicesOf(TimePoint now, const TrainingRun& run) const -> s
   return devices;
 }
 
-auto LaggingDevices::ReviewRun(TimePoint now, const TrainingRun& run, std::set<Device>& hung)
+auto LaggingDevices::ReviewRun(TimePoint now, const TrainingRun& run, HungDevices& hung)
     -> std::set<Device> {
   const std::vector<VerdictQueue::Waiting> all = run.verdicts.OldestFirst();
-  for (const VerdictQueue::Waiting& waiting : all)
-    if (waiting.judged_here > 0) hung.erase(waiting.device);
   if (std::ranges::none_of(all, [&](const VerdictQueue::Waiting& one) {
         return one.judged_elsewhere >= kLagVerdictsPerDevice ||
                now - one.since >= kHangBesideIdleDevice;
@@ -103,7 +106,7 @@ auto LaggingDevices::ReviewRun(TimePoint now, const TrainingRun& run, std::set<D
     };
     if (std::ranges::none_of(queue, lags)) continue;
     lagging.insert(device);
-    if (queue.front().judged_here == 0) hung.insert(device);
+    if (queue.front().judged_here == 0) hung[device] = run.verdicts.judged_by(device);
     others.erase(device);
     for (size_t place = 0; place < queue.size(); ++place) {
       const VerdictQueue::Waiting& one = queue[place];
@@ -115,7 +118,6 @@ auto LaggingDevices::ReviewRun(TimePoint now, const TrainingRun& run, std::set<D
   if (!AgentOf(PolicyOf(run.spec())).empty()) return lagging;
   for (const auto& [id, hangs] : moving) {
     Job& job = *state_.jobs.Find(id);
-    const Lease lease = *state_.leases.Find(id);
     // An episode returns to a worker that it has left only from a hang, so no queue can bounce.
     const auto can_take = [&, may_return = hangs](const Device& other) {
       if (!may_return && job.avoid.contains(other.first)) return false;
@@ -123,13 +125,44 @@ auto LaggingDevices::ReviewRun(TimePoint now, const TrainingRun& run, std::set<D
              state_.workers.Find(other.first)->DeviceModel(other.second) == job.model;
     };
     if (std::ranges::none_of(others, can_take)) continue;
-    outbox_.Say("episode_moved",
-                {{"job", std::to_string(id.value())}, {"worker", lease.worker.value()}});
-    job.avoid.insert(lease.worker);
-    lifecycle_.TellCancelled(lease);
-    lifecycle_.HandBack(now, job);
+    job.avoid.insert(state_.leases.Find(id)->worker);
+    Move(now, job);
   }
   return lagging;
+}
+
+// The dispatch gives the episodes to the least loaded worker. Only those move whose task the
+// recovered one has prepared, and that no device has begun to evaluate.
+void LaggingDevices::ShareQueuesWith(TimePoint now, const TrainingRun& run,
+                                     const Device& recovered) {
+  const std::set<Device> devices = DevicesOf(now, run);
+  if (!devices.contains(recovered) || !AgentOf(PolicyOf(run.spec())).empty()) return;
+  const Worker& worker = *state_.workers.Find(recovered.first);
+  const size_t share = static_cast<size_t>(run.verdicts.size()) / devices.size();
+  std::map<Device, size_t> lengths;
+  std::vector<JobId> surplus;
+  for (const VerdictQueue::Waiting& one : run.verdicts.OldestFirst())
+    if (++lengths[one.device] > std::max(share, kEvaluationsAtDevice) && one.device != recovered)
+      surplus.push_back(one.job);
+  for (const JobId id : surplus) {
+    Job& job = *state_.jobs.Find(id);
+    const Lease* lease = state_.leases.Find(id);
+    if (lengths[recovered] >= share) return;
+    if (lease == nullptr || !lease->confirmed() || job.failures > 0 ||
+        !worker.tasks.Contains(job.episode()->task))
+      continue;
+    ++lengths[recovered];
+    job.avoid.erase(worker.id);
+    Move(now, job);
+  }
+}
+
+void LaggingDevices::Move(TimePoint now, Job& job) {
+  const Lease lease = *state_.leases.Find(job.id);
+  outbox_.Say("episode_moved",
+              {{"job", std::to_string(job.id.value())}, {"worker", lease.worker.value()}});
+  lifecycle_.TellCancelled(lease);
+  lifecycle_.HandBack(now, job);
 }
 
 void LaggingDevices::Publish(TimePoint now) {

@@ -9,6 +9,7 @@
 // A lagging device gets no new job. Its waiting episodes go on elsewhere with their stored replies,
 // but for the few that it is evaluating. Those move later, and twice as late after each move,
 // because their kernel may be the cause. An agent's episode never moves, as its process would end.
+// A device that judges again after a hang takes its share of the queues that have grown meanwhile.
 #pragma once
 
 #include <cstdint>
@@ -33,16 +34,20 @@ class LaggingDevices {
 
  private:
   using Device = VerdictQueue::Device;
+  // These have lagged without giving a verdict. Each has the number of its verdicts at that time.
+  using HungDevices = std::map<Device, int64_t>;
   struct RunLag {
     int64_t next_arrival = 0;  // The next review is due then, or at `next_time`.
     TimePoint next_time{};
     std::set<Device> lagging;
-    std::set<Device> hung;  // Each has lagged without a verdict, and none has been seen since.
+    HungDevices hung;
   };
 
   // Moves episodes, and returns the devices that lag.
   [[nodiscard]] std::set<Device> ReviewRun(TimePoint now, const TrainingRun& run,
-                                           std::set<Device>& hung);
+                                           HungDevices& hung);
+  void ShareQueuesWith(TimePoint now, const TrainingRun& run, const Device& recovered);
+  void Move(TimePoint now, Job& job);
   // Returns the devices that could take the run's episodes if they did not lag.
   [[nodiscard]] std::set<Device> DevicesOf(TimePoint now, const TrainingRun& run) const;
   void Publish(TimePoint now);

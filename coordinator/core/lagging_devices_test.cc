@@ -98,6 +98,17 @@ TEST_F(LaggingDevicesTest, ADeviceThatStillHangsIsFoundSooner) {
   EXPECT_LT(verdicts_until(1), first - 10);
 }
 
+TEST_F(LaggingDevicesTest, ARecoveredDeviceTakesItsShareOfTheOthersQueue) {
+  JudgeUntilBertLags();
+  TakeJobs(kAnna);
+  ASSERT_EQ(waiting_[kAnna].size(), 12U);
+  const size_t before = moved_;
+  Judge({kBert}, 4);
+  Pass(seconds(1));
+  TakeJobs(kAnna);
+  EXPECT_GT(moved_, before);
+}
+
 TEST_F(LaggingDevicesTest, TheOnlyDeviceThatJudgesNeverLags) {
   for (int round = 0; round < 40; ++round) {
     Judge({kAnna}, 20);

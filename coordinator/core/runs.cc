@@ -255,8 +255,8 @@ bool TrainingRun::SetAwaitsPreparation(JobId episode, bool awaits) {
 
 EpisodeCounts TrainingRun::Counts() const {
   const auto usable = ledger.Usable(line, spec().algorithm.staleness, live_groups_);
-  return {running_episodes_, evaluating() - in_both_sets_, awaiting_reply(), usable.all,
-          usable.of_ended_groups};
+  return {running_episodes_, evaluating() - in_both_sets_, awaiting_reply(),
+          usable.all,        usable.of_ended_groups,       verdicts.busy_devices()};
 }
 
 AdmissionLimit TrainingRun::LimitWith(const EpisodeCounts& counts) const {

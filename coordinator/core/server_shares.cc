@@ -150,9 +150,14 @@ double RoomOfClaim(double room, std::span<const ServerClaim> claims, size_t own)
 void ShareServers(ClusterState& state) {
   GiveTurns(state);
   if (state.server_loads.empty()) return;
-  int64_t evaluations = 0;
-  for (const auto& [id, worker] : state.workers.all())
-    if (!worker.leaving) evaluations += static_cast<int64_t>(worker.credits(Credit::kCommon));
+  int64_t evaluations = 0, devices = 0, lagging = 0;
+  for (const auto& [id, worker] : state.workers.all()) {
+    if (worker.leaving) continue;
+    evaluations += static_cast<int64_t>(worker.credits(Credit::kCommon));
+    if (worker.offer.sampling_credits == 0) continue;
+    devices += std::ssize(worker.offer.devices);
+    lagging += std::ssize(worker.lagging);
+  }
   // Many runs may wait, but only a few sample, and only those take room from others.
   std::map<std::string, std::vector<ServerClaim>> claims;
   std::map<RunId, size_t> places;
@@ -171,7 +176,7 @@ void ShareServers(ClusterState& state) {
     const auto [place, is_idle] = places.try_emplace(id, of_model.size());
     if (is_idle) of_model.push_back(ServerClaimOf(state, *run));
     const double requests = RoomOfClaim(load->second.room, of_model, place->second);
-    if (run->SetRoom({std::llround(requests), evaluations})) state.jobs.Touch(id);
+    if (run->SetRoom({std::llround(requests), evaluations, devices, lagging})) state.jobs.Touch(id);
   }
 }
 

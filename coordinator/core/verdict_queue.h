@@ -28,12 +28,16 @@ class VerdictQueue {
   void Arrive(TimePoint now, JobId job, const Device& device) {
     Leave(job);
     tickets_[job] = arrivals_;
-    const auto& [here, excused, prepares_until] = devices_[device];
+    auto& [here, excused, prepares_until, queued] = devices_[device];
+    if (queued++ == 0) ++busy_devices_;
     const int64_t backlog = std::max<int64_t>(prepares_until - judged_, 0);
     waiting_[arrivals_++] = {job, device, now, here, judged_ - here, excused - backlog};
   }
   void Leave(JobId job) {
-    if (const auto ticket = tickets_.extract(job)) waiting_.erase(ticket.mapped());
+    const auto ticket = tickets_.extract(job);
+    if (!ticket) return;
+    const Device device = waiting_.extract(ticket.mapped()).mapped().device;
+    if (--devices_.at(device).queued == 0) --busy_devices_;
   }
   void CountVerdict(const Device& device) {
     ++devices_[device].judged;
@@ -49,6 +53,11 @@ class VerdictQueue {
 
   [[nodiscard]] bool contains(JobId job) const { return tickets_.contains(job); }
   [[nodiscard]] int64_t size() const { return std::ssize(waiting_); }
+  [[nodiscard]] int64_t judged_by(const Device& device) const {
+    const auto found = devices_.find(device);
+    return found != devices_.end() ? found->second.judged : 0;
+  }
+  [[nodiscard]] int64_t busy_devices() const { return busy_devices_; }
   [[nodiscard]] int64_t arrivals() const { return arrivals_; }
   [[nodiscard]] std::vector<Waiting> OldestFirst() const {
     std::vector<Waiting> all;
@@ -62,10 +71,11 @@ class VerdictQueue {
   struct DeviceTotals {
     int64_t judged = 0, excused = 0;
     int64_t prepares_until = 0;  // All devices will have given so many verdicts by then.
+    int64_t queued = 0;
   };
 
   [[nodiscard]] Waiting UpToNow(Waiting one) const {
-    const auto& [here, excused, prepares_until] = devices_.at(one.device);
+    const auto& [here, excused, prepares_until, queued] = devices_.at(one.device);
     one.excused = excused - one.excused;
     one.judged_here = here - one.judged_here;
     one.judged_elsewhere = judged_ - here - one.judged_elsewhere;
@@ -75,7 +85,7 @@ class VerdictQueue {
   std::map<JobId, int64_t> tickets_;
   std::map<int64_t, Waiting> waiting_;  // Each has the totals at its arrival.
   std::map<Device, DeviceTotals> devices_;
-  int64_t arrivals_ = 0, judged_ = 0;
+  int64_t arrivals_ = 0, judged_ = 0, busy_devices_ = 0;
 };
 
 }  // namespace warpsmith
