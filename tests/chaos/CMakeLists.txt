@@ -27,6 +27,9 @@ if(WARPSMITH_TORCH)
   add_test(NAME Chaos.NoSpoiledReplyIsTrainedOnThroughAnAgent COMMAND ${run} --spoil 4 --agent)
   set_tests_properties(Chaos.NoSpoiledReplyIsTrainedOnThroughAnAgent PROPERTIES
     LABELS "chaos,full" TIMEOUT 1200 SKIP_RETURN_CODE 77)
+  # The first three faults are a slow worker, a removed server and a slow server.
+  add_test(NAME Chaos.NothingIsLostWithSickRoles COMMAND ${run} --sick lora --faults 3)
+  set_tests_properties(Chaos.NothingIsLostWithSickRoles PROPERTIES LABELS chaos TIMEOUT 600)
   foreach(tuning lora full)
     add_test(NAME Chaos.NothingIsLostWithSickRoles.${tuning} COMMAND ${run} --sick ${tuning} --faults 13)
     set_tests_properties(Chaos.NothingIsLostWithSickRoles.${tuning} PROPERTIES LABELS "chaos,full" TIMEOUT 1200)
